@@ -38,9 +38,10 @@ class Peeks final : private ReplyReceiver {
   [[nodiscard]] Handle begin_early(const Execution& request);
   // For a request that waits only for its keys to arrive. Answers it and returns true, or begins its read.
   [[nodiscard]] bool answer(const Execution& request, Handle& peek);
+  // Whether the request may be answered before its key has arrived.
+  [[nodiscard]] bool reads_large_key(const Execution& request) const;
 
  private:
-  [[nodiscard]] bool reads_large_key(const Execution& request) const;
   [[nodiscard]] Handle begin(const Execution& request, bool is_short);
   void release(Slot slot, const Destination& to, std::string_view reply) override;
   void unsettled(Slot /*slot*/, const Destination& to) override {

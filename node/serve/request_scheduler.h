@@ -225,6 +225,7 @@ class RequestScheduler {
   // Wants the keys that have to arrive for a request that waits behind others.
   [[nodiscard]] std::optional<uint64_t> want_keys(const Request& request);
   [[nodiscard]] bool awaits_fetch(const Parked& parked) const;
+  [[nodiscard]] Micros keys_progressed_at(const Parked& parked) const;
 
   void park(Request& request, Wait wait);
   void end_wait(const Parked& parked);

@@ -101,7 +101,7 @@ uint64_t RequestScheduler::changes() const {
 bool RequestScheduler::awaits_fetch(const Parked& parked) const {
   const Wait& wait = parked.wait;
   return wait.awaited && wait.as_of == view_.table.version() && view_.serving() && !parked.request.is_abandoned &&
-         !store_.arrivals.any_large() && store_.arrivals.is_awaited(parked.request.slot, *wait.awaited);
+         store_.arrivals.is_awaited(parked.request.slot, *wait.awaited) && !peeks_.reads_large_key(parked.request);
 }
 
 // A request whose keys are free keeps its place in their queue while the slot is busy.
@@ -223,6 +223,17 @@ void RequestScheduler::let_parked_pass() {
   }
 }
 
+// When a copy or a fetch that the request waits behind has last made progress [copies-renew-waits, fetches-in-turn].
+// Returns 0 if there is no such work.
+Micros RequestScheduler::keys_progressed_at(const Parked& parked) const {
+  const Wait& wait = parked.wait;
+  if (wait.reason != HoldReason::keys) return 0;
+  const Slot slot = parked.request.slot;
+  const Micros copied_at = slot == protocol::kNoSlot ? 0 : store_.locks().copied_at(slot);
+  if (wait.is_for_arrival() && wait.awaited) return std::max(copied_at, store_.arrivals.progressed_at());
+  return copied_at > parked.request.to.came_at && !is_in_doubt(wait) ? copied_at : 0;
+}
+
 // Retries the request, or fails it. Returns whether it has left the queue.
 bool RequestScheduler::advance(Iterator parked) {
   Request& request = parked->request;
@@ -232,18 +243,10 @@ bool RequestScheduler::advance(Iterator parked) {
       is_in_queue ? advanced_.contains(request.slot)
                   : parked->wait.reason == HoldReason::slot && !advanced_.empty() && store_.memory.backpressure();
   const bool may_go = !must_wait(*parked);
-  if (has_moved || (may_go && parked->wait.reason == HoldReason::room)) {
-    request.to.came_at = view_.now.mono;
-    request.to.has_queued = true;
-  }
-  if (const Micros copied_at = request.slot == protocol::kNoSlot ? 0 : store_.locks().copied_at(request.slot);
-      parked->wait.reason == HoldReason::keys && copied_at > request.to.came_at &&
-      !is_in_doubt(parked->wait)) {  // [copies-renew-waits]
-    request.to.came_at = copied_at;
-    request.to.has_queued = true;
-  }
-  if (parked->wait.is_for_arrival() && parked->wait.awaited && store_.arrivals.progressed_at() > request.to.came_at) {
-    request.to.came_at = store_.arrivals.progressed_at();
+  const bool moves_now = has_moved || (may_go && parked->wait.reason == HoldReason::room);
+  if (const Micros moved_at = moves_now ? view_.now.mono : keys_progressed_at(*parked);
+      moves_now || moved_at > request.to.came_at) {
+    request.to.came_at = moved_at;
     request.to.has_queued = true;
   }
   // The reply to a direct client times out at the same deadline, so a late write would have an unknown outcome.
