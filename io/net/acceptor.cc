@@ -35,7 +35,7 @@ void Acceptor::add_file(Listener listener, uint16_t port, std::string_view path)
 }
 
 void Acceptor::set_first_receive_buffer(size_t bytes) {
-  first_receive_bytes_ = bytes;
+  if (std::exchange(first_receive_bytes_, bytes) == bytes) return;
   for (const Socket& socket : sockets_) io::set_first_receive_buffer(socket.fd.number(), bytes);
 }
 

@@ -178,6 +178,7 @@ class Network final : public Transport {
 
   [[nodiscard]] bool has_budget() const { return budget_.total() != 0; }
   void enter_budget(Connection& connection);
+  void limit_listeners();
   [[nodiscard]] bool has_much_input() const { return input_capacity_ > budget_.total() / 4 && has_budget(); }
   void note_traffic(Connection& connection, size_t bytes) {
     connection.use.unmeasured += bytes;

@@ -76,9 +76,17 @@ UnreadInput Network::unread_input(ConnId conn) const {
   if (connection.is_tcp && has_limited_listeners_) {
     connection.use.limited_at = now_;
     connection.use.queues = socket_queues(connection.fd.number());
-    if (connection.use.queues.receive_size < kUsualBufferBytes) connection.use.tuned_size = kUsualBufferBytes;
+    connection.use.has_first_window = connection.use.queues.receive_size < kUsualBufferBytes;
+    if (connection.use.has_first_window) connection.use.tuned_size = kUsualBufferBytes;
   }
   limit_buffers(connection);
+  limit_listeners();
+}
+
+void Network::limit_listeners() {
+  const size_t first_size = budget_.first_receive_size(connections_.size() - free_indices_.size());
+  has_limited_listeners_ = has_limited_listeners_ || first_size != 0;
+  if (has_limited_listeners_) acceptor_.set_first_receive_buffer(first_size != 0 ? first_size : kUsualBufferBytes);
 }
 
 [[gnu::noinline]] void Network::measure_buffers() {
@@ -104,22 +112,21 @@ UnreadInput Network::unread_input(ConnId conn) const {
   const Micros interval = std::max(budget_.time_to_fill(), kMeasureIntervalPerConnection * std::ssize(connections_));
   measure_at_ = has_budget() ? now_ + std::clamp(interval, kMeasureIntervalMin, kMeasureIntervalMax) : kNever;
   wake_to_measure_at_ = has_unread_queue ? measure_at_ : kNever;
+  limit_listeners();
   if (!was_short && !budget_.is_short()) return;
 
-  const size_t first_size = budget_.first_receive_size();
-  has_limited_listeners_ = has_limited_listeners_ || first_size != 0;
-  if (has_limited_listeners_) acceptor_.set_first_receive_buffer(first_size != 0 ? first_size : kUsualBufferBytes);
   for (const std::unique_ptr<Connection>& connection : connections_) {
     if (connection != nullptr && connection->state != Connection::State::connecting) limit_buffers(*connection);
   }
 }
 
-// An idle connection keeps its receive buffer until the budget is exhausted.
+// An idle connection keeps its receive buffer until the budget is exhausted, unless its window is still small.
 [[gnu::noinline]] void Network::limit_buffers(Connection& connection) {
   SocketUse& use = connection.use;
   set_send_limit(connection, connection.is_link() ? 0 : budget_.send_limit());
   if (!connection.is_tcp || !budget_.is_short()) return set_receive_size(connection, 0);
-  if (connection.reading && use.tuned_size == 0 && use.queues.received == 0 && !budget_.is_exhausted()) return;
+  const bool is_idle = connection.reading && use.tuned_size == 0 && use.queues.received == 0;
+  if (is_idle && !use.has_first_window && !budget_.is_exhausted()) return;
   if (use.has_ended) return;
   if (use.queues.receive_size == 0) use.queues = socket_queues(connection.fd.number());
   const ReceiveWindow window = receive_window(connection.fd.number(), use.queues);
@@ -128,7 +135,7 @@ UnreadInput Network::unread_input(ConnId conn) const {
   const size_t reading_bytes =
       connection.reading ? std::max<size_t>(connection.input.size(), use.queues.received != 0 ? 1 : 0) : 0;
   if (use.tuned_size == 0 && use.resumes_by < now_) use.limited_at = now_;
-  if (budget_.is_exhausted()) use.cut_at = std::min(use.cut_at, now_);
+  if (budget_.must_cut(use)) use.cut_at = std::min(use.cut_at, now_);
   set_receive_size(connection, budget_.client_receive_size(use, window, reading_bytes, now_));
 }
 
@@ -139,6 +146,7 @@ UnreadInput Network::unread_input(ConnId conn) const {
     connection.input.shrink_to_fit(pool_);
     input_capacity_ += connection.input.capacity();
   }
+  if (bytes >= kSocketBufferBytesMin) connection.use.has_first_window = false;
   const bool may_have_more = bytes >= connection.read_bytes_max && connection.use.tuned_size == 0;
   note_traffic(connection, may_have_more ? std::max(bytes, kUsualBufferBytes) : bytes);
 }

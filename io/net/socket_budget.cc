@@ -6,6 +6,7 @@ namespace chainring::io {
 namespace {
 
 constexpr size_t kBytesPerMicroMax = 2000;  // of all senders together
+constexpr size_t kUncutBufferBytesMax = size_t{16} << 10;
 // This carries 5 Gbit/s with a round trip of 2 ms.
 constexpr size_t kLinkBufferBytesMin = size_t{2} << 20;
 
@@ -38,7 +39,16 @@ size_t SocketBudget::share() const {
   return std::max(left / std::max<size_t>(busy_, 8), kSocketBufferBytesMin);
 }
 
-size_t SocketBudget::first_receive_size() const { return is_short_ && share() < kUsualBufferBytes ? share() : 0; }
+// Cutting a small buffer would save a few packets, and make its sender pause for seconds.
+bool SocketBudget::must_cut(const SocketUse& use) const {
+  return is_exhausted() && (use.cut_at != kNever || use.queues.receive_size > kUncutBufferBytesMax);
+}
+
+// Nobody can take a window back, and thousands of clients may fill theirs at the same moment.
+size_t SocketBudget::first_receive_size(size_t connections) const {
+  if (total_ != 0 && connections * kUsualBufferBytes > total_ / 2) return kSocketBufferBytesMin;
+  return is_short_ && share() < kUsualBufferBytes ? share() : 0;
+}
 
 size_t SocketBudget::send_limit() const { return is_short_ ? std::min(share(), kKernelUnsentBytesMax) : 0; }
 
@@ -64,7 +74,7 @@ size_t SocketBudget::client_receive_size(const SocketUse& use, const ReceiveWind
     const size_t size = std::max(wanted, use.queues.received + (is_read ? kUsualBufferBytes : spare));
     return is_exhausted() || !are_few ? size : std::max(size, without_loss(size, use, window));
   }
-  if (is_exhausted()) return wanted;
+  if (must_cut(use)) return wanted;
   const bool is_quiet_since_cut = use.cut_at != kNever && use.queues.received == 0;
   return is_quiet_since_cut && queued_ < total_ / 2 ? 0 : without_loss(wanted, use, window);
 }

@@ -29,6 +29,8 @@ struct SocketUse {
   Micros limited_at = 0;   // when `tuned_size` was set
   Micros resumes_by = 0;   // the same as `resends_by`, for a sender that has only met a small window
   bool has_ended = false;  // see UnreadInput
+  // It began with a small window, and has not sent enough to widen it.
+  bool has_first_window = false;
 };
 
 class SocketBudget {
@@ -45,11 +47,13 @@ class SocketBudget {
 
   // While memory is short, busy connections are limited in ways that lose no packet.
   [[nodiscard]] bool is_short() const { return is_short_; }
-  // The windows that were announced earlier have brought in too much, so all clients are limited at once.
+  // The windows that were announced earlier have brought in too much, so clients are limited at once.
   [[nodiscard]] bool is_exhausted() const { return is_short_ && queued_ > exhausted_from(); }
+  // Whether this client gets its share at once, even if it loses packets.
+  [[nodiscard]] bool must_cut(const SocketUse& use) const;
 
   // These return 0 if the kernel chooses.
-  [[nodiscard]] size_t first_receive_size() const;
+  [[nodiscard]] size_t first_receive_size(size_t connections) const;
   [[nodiscard]] size_t send_limit() const;  // of a client
   [[nodiscard]] size_t link_receive_size(const SocketUse& use, const ReceiveWindow& window) const;
   // `reading_bytes` is the input of a client that is being read, or else 0.

@@ -26,6 +26,12 @@ std::vector<int> sockets_at(uint16_t port) {
   return sockets;
 }
 
+bool is_listener(int fd) {
+  int listens = 0;
+  socklen_t size = sizeof listens;
+  return ::getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &size) == 0 && listens != 0;
+}
+
 size_t queued_at(uint16_t port, unsigned long queue) {
   size_t sum = 0;
   for (const int fd : sockets_at(port)) {
@@ -43,7 +49,7 @@ TEST_CASE("SocketBudget: a window that was announced is honoured until the budge
   use.queues = {.received = 20'000, .receive_size = kUsualBufferBytes};
   const ReceiveWindow open{.bytes = 40'000}, closed;
   budget.note_measurement(kTestedBudget / 2, 1000);
-  CHECK(budget.client_receive_size(use, closed, 0, 0) + budget.first_receive_size() + budget.send_limit() == 0);
+  CHECK(budget.client_receive_size(use, closed, 0, 0) + budget.first_receive_size(1) + budget.send_limit() == 0);
   budget.note_measurement(kTestedBudget, 1000);
   CHECK(budget.client_receive_size(use, open, 0, 0) == 100'000);
   CHECK(budget.client_receive_size(use, closed, 0, 0) == kSocketBufferBytesMin);
@@ -51,6 +57,8 @@ TEST_CASE("SocketBudget: a window that was announced is honoured until the budge
   CHECK(budget.client_receive_size(use, open, 0, 0) == kSocketBufferBytesMin);
   CHECK(budget.client_receive_size(use, open, 100'000, 0) == kUsualBufferBytes);
   CHECK(budget.link_receive_size(use, open) == 0);
+  CHECK(budget.must_cut(use));
+  CHECK_FALSE(budget.must_cut({.queues = {.receive_size = 2 * kSocketBufferBytesMin}}));
   use.resends_by = 1;
   CHECK(budget.client_receive_size(use, open, 1, 0) > kUsualBufferBytes);
   // A sender that recovers keeps its window, and gets no room that would exhaust the budget again.
@@ -75,9 +83,28 @@ TEST_CASE("Network.set_buffer_budget: a pool of quiet clients keeps the buffers 
   }
   const Fd untouched(::socket(AF_INET, SOCK_STREAM, 0));
   for (const int fd : sockets_at(port)) {
+    if (is_listener(fd)) continue;  // its size decides only the first window
     REQUIRE(socket_queues(fd).receive_size >= socket_queues(untouched.number()).receive_size);
     REQUIRE(socket_queues(fd).drops == 0);
   }
+}
+
+TEST_CASE("Network.set_buffer_budget: the first windows of a large pool fit into it", "[socket-budget]") {
+  World world;
+  world.net().set_buffer_budget(kTestedBudget);
+  const uint16_t port = world.listen();
+  world.process.on_event = [&](const NetEvent& event) {
+    if (event.kind == NetEvent::Kind::input) world.net().set_reading(event.conn, false);
+  };
+  std::vector<std::pair<Client, ConnId>> clients;
+  while (clients.size() < 200) clients.push_back(world.accept(port));
+  const std::string text = pattern(100'000);
+  for (auto& [client, conn] : clients) {
+    client.send(text);
+    world.loop.turn(world.process, 0);
+  }
+  CHECK(queued_at(port, SIOCINQ) <= kTestedBudget / 2 * 3);  // above that, packets are dropped
+  for (const auto& [client, conn] : clients) REQUIRE_FALSE(world.net().input(conn).empty());
 }
 
 TEST_CASE("Network.set_buffer_budget: many clients that send and do not read stay within it", "[socket-budget]") {
