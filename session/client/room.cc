@@ -184,11 +184,29 @@ void Room::recount() {
 }
 
 bool Room::is_stalled(const Client& client) const {
-  const Micros since = env_.now.mono - (env_.settings.memory_budget().is_strict ? kStalledAfter : kLenientStalledAfter);
+  return is_stalled_for(client, env_.settings.memory_budget().is_strict ? kStalledAfter : kLenientStalledAfter);
+}
+
+bool Room::is_stalled_for(const Client& client, Micros length) const {
+  const Micros since = env_.now.mono - length;
   if (client.memory.unread_since != kNever) return client.memory.unread_since <= since;
   const bool is_unfinished = client.transaction.open() || !env_.transport.input(client.conn).empty();
   return is_unfinished && !client.state.stalled && client.replies.pending() == 0 &&
          std::max({client.active_at, client.resumed_at, env_.transport.unread_input(client.conn).resends_by}) <= since;
+}
+
+// A congested network also makes a sender pause for seconds. While such clients leave half of the room to the others,
+// they get more time to finish their requests.
+void Room::spare_paused_senders(std::vector<Client*>& culprits) const {
+  const auto is_sending = [](const Client* client) {
+    return client->memory.unread_since == kNever && client->replies.pending() == 0 && !client->transaction.open() &&
+           !client->memory.exceeds_budget;
+  };
+  size_t bytes = 0;
+  for (const Client* const client : culprits) bytes += is_sending(client) ? bytes_of(*client) : 0;
+  if (bytes > half_ / 2 || has_flood()) return;
+  std::erase_if(culprits,
+                [&](const Client* one) { return is_sending(one) && !is_stalled_for(*one, kLenientStalledAfter); });
 }
 
 // [only-stalled-closed]. The largest clients go first, until the others have room.
@@ -208,6 +226,7 @@ void Room::close_stalled() {
         (has_flood() ? client->memory.counted_bytes > 2 * Connections::kClientBytes : bytes_of(*client) > light))
       culprits.push_back(client);
   }
+  spare_paused_senders(culprits);
   std::ranges::sort(culprits, std::greater(), [this](const Client* one) {
     return std::pair(std::max(bytes_of(*one), connections_.unread_bytes(*one)), one->id);
   });

@@ -84,10 +84,12 @@ class Room {
   [[nodiscard]] bool take(Client& client, size_t bytes);
   [[nodiscard]] bool look_for_flood();
   [[nodiscard]] bool is_stalled(const Client& client) const;
+  [[nodiscard]] bool is_stalled_for(const Client& client, Micros length) const;
   [[nodiscard]] bool may_exceed_budget() const;
   void wait(Client& client, size_t bytes);
   void refuse(Client& client);
   void recount();
+  void spare_paused_senders(std::vector<Client*>& culprits) const;
   void close_stalled();
   void close_furthest_behind();
   void call_publishers();

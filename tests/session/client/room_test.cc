@@ -270,6 +270,23 @@ TEST_CASE_METHOD(RoomRig, "Room: a client is closed only if it stalls while othe
   CHECK(transport.take_output(second).size() > 3'000'000);
 }
 
+TEST_CASE_METHOD(RoomRig, "Room: a sender that pauses with little of the budget gets more time",
+                 "[only-stalled-closed]") {
+  const std::string small = request({"SET", "k", std::string(500'000, 'v')});
+  const std::string large = request({"SET", "k", std::string(3'000'000, 'v')});
+  const ConnId paused = connect(), slow = connect();
+  std::string_view begun = small, rest = large, waiting = large;
+  feed(paused, begun, 100'000);
+  for (int i = 0; i < 2; ++i, pass(kMicrosPerMilli)) feed(slow, rest, 100'000);
+  feed(connect(), waiting);
+  for (int i = 0; i < 4; ++i, pass(kMicrosPerSecond)) feed(slow, rest, 1);
+  REQUIRE(clients.waiting_for_room() == 1);
+  CHECK(open(paused));
+  for (int i = 0; i < 2; ++i, pass(kMicrosPerSecond)) feed(slow, rest, 1);
+  CHECK_FALSE(open(paused));
+  CHECK(open(slow));
+}
+
 TEST_CASE_METHOD(RoomRig, "Room: a request that can never fit gets an error before it is read", "[work-needs-room]") {
   CHECK_THAT(send(connect(), "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$5000000\r\n"), Catch::StartsWith("-OOM the request is"));
 }
