@@ -261,9 +261,11 @@ uint64_t CoordinatorClient::count_headed_keys() {
 // The figures are reused for a second.
 const protocol::NodeLoad& CoordinatorClient::load() {
   if (view_.now.mono >= load_until_ && store_.database() != nullptr) {
+    const Micros period = view_.now.mono - load_until_ + kMicrosPerSecond;
     load_until_ = view_.now.mono + kMicrosPerSecond;
     const auto& counted = store_.database()->statistics();
     load_ = store_.statistics.sample(view_.now.mono, {counted.hits, counted.misses, counted.evicted});
+    load_.bytes += std::exchange(router_bytes_, 0) * kMicrosPerSecond / static_cast<uint64_t>(period);
     load_.repeated_acquires = counted.repeated_acquires;
     store_.usage->describe_placement(load_, view_.settings.data_capacity(), view_.now.mono);
     long_wait_ = store_.usage->lost_time().long_wait(view_.now.mono);

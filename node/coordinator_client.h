@@ -50,6 +50,7 @@ class CoordinatorClient {
   void send_soon() { heartbeat_due_ = true; }  // the next tick() sends a heartbeat
   void send_cut();                             // the view's cut number [one-cut]
   void give_up_lease() { view_.lease.give_up(); }
+  void add_router_traffic(uint64_t bytes) { router_bytes_ += bytes; }  // see session::LocalNode
 
   void on_event(const NetEvent& event);  // REQUIRES: the link owns the connection
   void heard() { heard_at_ = view_.now.mono; }
@@ -103,6 +104,7 @@ class CoordinatorClient {
   RoundTrips grants_;
   protocol::NodeLoad load_;  // cached until load_until_
   Micros load_until_ = 0;
+  uint64_t router_bytes_ = 0;          // since load_ was sampled
   std::optional<uint64_t> long_wait_;  // see LostTime::long_wait()
   KeyCount key_count_;
   peer::SecretMarksCache secret_marks_;

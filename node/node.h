@@ -50,6 +50,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   void look_ahead(std::span<session::ReadKey> keys) override;
   [[nodiscard]] Outcome read(const session::LocalRead& read, std::string& out) override;
   void end_reads() override;
+  void add_router_traffic(uint64_t bytes) override;
 
   // For simulations, whose values are small: changes go in pieces of this size [short-records].
   void set_piece_bytes(size_t bytes) { store_.prepared.set_piece_bytes(bytes); }

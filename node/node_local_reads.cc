@@ -12,6 +12,8 @@ bool Node::begin_reads(const Reader& reader) {
   return router_requests_.joint_reader().begin_reads(reader.incarnation);
 }
 
+void Node::add_router_traffic(uint64_t bytes) { coordinator_.add_router_traffic(bytes); }
+
 void Node::look_ahead(std::span<session::ReadKey> keys) { router_requests_.joint_reader().look_ahead(keys); }
 
 Node::Outcome Node::read(const session::LocalRead& read, std::string& out) {

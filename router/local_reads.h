@@ -30,6 +30,15 @@ class LocalReads {
     if (std::exchange(is_open_, std::nullopt).value_or(false)) node_->end_reads();
   }
 
+  // Call it at the end of each turn. It tells the node about the traffic of the router's clients.
+  void report_traffic() {
+    if (node_ == nullptr) return;
+    const auto& counters = clients_.connections().counters();
+    const uint64_t bytes = counters.net_input_bytes + counters.net_output_bytes;
+    const uint64_t before = std::exchange(reported_bytes_, bytes);
+    if (bytes > before) node_->add_router_traffic(bytes - before);  // CONFIG RESETSTAT lowers the counters
+  }
+
   // The rest REQUIRES has_node(). This loads the keys of the reads among the placed requests.
   void look_ahead(std::span<session::ParsedRequest> requests);
   // See session::Backend::reads_after_commit().
@@ -57,6 +66,7 @@ class LocalReads {
   session::LocalNode* node_ = nullptr;
   Incarnation incarnation_ = 0;
   std::optional<bool> is_open_;  // as the node has said in this turn
+  uint64_t reported_bytes_ = 0;
   // Scratch memory.
   std::vector<session::ReadCommand> commands_;
   std::vector<session::ReadKey> keys_;

@@ -77,6 +77,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   wake_parts_with_work();
   if (agenda_.work()) wake_parts_with_work();
   requests_.local_reads().end_reads();
+  requests_.local_reads().report_traffic();
   agenda_.wake_by(kLinks, links_.end_turn(now.mono));
   agenda_.end_turn();
 }

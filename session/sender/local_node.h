@@ -53,6 +53,9 @@ class LocalNode {
   // The router derives its own from it (peer/inner_router.h). With 0, the router draws one.
   [[nodiscard]] virtual Incarnation incarnation() const { return 0; }
 
+  // The router's clients have sent or received so many more bytes over the host's link [load-is-no-fault].
+  virtual void add_router_traffic(uint64_t /*bytes*/) {}
+
   // Whether the node takes reads of this router. The answer holds until the router's turn ends, or it learns more.
   // REQUIRES: the node has had its turn in this iteration [node-turns-first], or has finished.
   [[nodiscard]] virtual bool begin_reads(const Reader& reader) = 0;

@@ -81,6 +81,20 @@ TEST_CASE("Router inside: reads are calls at every member, and writes need no so
   CHECK(sent_to_itself == 0);
 }
 
+TEST_CASE("Router inside: the load of a node includes the traffic of its router's clients", "[load-is-no-fault]") {
+  PairScene scene;
+  uint64_t most = 0;
+  scene.world().on_send = [&](HostId from, HostId, std::string_view bytes) {
+    protocol::Frame frame;
+    if (from != scene.first() || protocol::parse_frame(bytes, frame) != protocol::FrameState::ready) return;
+    if (frame.type == protocol::FrameType::heartbeat)
+      most = std::max(most, frame.read<protocol::Heartbeat>()->load.bytes);
+  };
+  scene.reply_of(scene.first(), {{"ECHO", std::string(50'000, 'v')}});  // no node sees this request
+  scene.pass(1500);
+  CHECK(most > 50'000);
+}
+
 TEST_CASE("Router inside: a pair that is frozen or cut off past its lease returns no stale value",
           "[node-turns-first]") {
   const bool is_frozen = GENERATE(false, true);
