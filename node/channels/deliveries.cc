@@ -157,7 +157,11 @@ bool Deliveries::settle(Slot slot, HeldReply& held) {
     return true;
   }
   if (is_applying) return false;
-  for (const Incarnation process : processes) listeners_.process(process, now).is_overdue |= is_late;
+  for (const Incarnation id : processes) {
+    // If its host has frozen, the publisher may have waited for a failover already.
+    Listeners::Process& process = listeners_.process(id, now);
+    process.is_overdue |= is_late || (process.is_linked() && frames_.is_silent(process.link));
+  }
   // A chain of one member has committed the record at once.
   if (record_overdue(slot, held.record, processes)) return settle(slot, held);
   replies_due_ = std::min(replies_due_, held.until + (now < held.until ? 0 : view_.request_timeout()));
@@ -183,6 +187,7 @@ bool Deliveries::record_overdue(Slot slot, Sequence record, const std::vector<In
 
 void Deliveries::settle_replies() {
   replies_due_ = kNever;
+  silences_ = frames_.silences();
   for (auto& [slot, replies] : held_) {
     for (; !replies.empty() && settle(slot, replies.front()); replies.pop_front())
       held_bytes_ -= sizeof(HeldReply) + replies.front().reply.size();

@@ -47,7 +47,9 @@ class Deliveries final : public MessageCarrier {
   void on_delivered(Incarnation process, const protocol::Delivered& delivered);
 
   void update();  // once in a turn
-  [[nodiscard]] bool has_work() const { return has_changed_ || mailboxes_.has_news(); }
+  [[nodiscard]] bool has_work() const {
+    return has_changed_ || mailboxes_.has_news() || (!held_.empty() && silences_ != frames_.silences());
+  }
   [[nodiscard]] Micros next_tick() const { return std::min(ask_at_, replies_due_); }
 
  private:
@@ -92,6 +94,7 @@ class Deliveries final : public MessageCarrier {
   size_t unasked_bytes_ = 0;
   bool has_changed_ = false;
   TableVersion table_version_ = 0;
+  uint64_t silences_ = 0;  // as of the last settle_replies()
   Micros ask_at_ = kNever;
   Micros replies_due_ = kNever;
 };

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -93,7 +94,18 @@ class ReplyFrames {
     for (auto& [link, pieces] : links_) pieces.send(transport_, link);
     std::erase_if(links_, [](const auto& one) { return one.second.empty(); });
   }
-  void forget(ConnId link) { links_.erase(link); }
+  void forget(ConnId link) {
+    links_.erase(link);
+    silent_.erase(link);
+  }
+
+  // A link is silent when nothing has come on it for a lease. Nobody should begin to wait for an answer on it.
+  void note_silence(ConnId link, bool is_silent) {
+    if (is_silent) silences_ += silent_.insert(link).second ? 1U : 0U;
+    if (!is_silent) silent_.erase(link);
+  }
+  [[nodiscard]] bool is_silent(ConnId link) const { return silent_.contains(link); }
+  [[nodiscard]] uint64_t silences() const { return silences_; }  // how often a link has fallen silent
 
  private:
   [[nodiscard]] size_t bytes_in_pieces() const {
@@ -108,6 +120,8 @@ class ReplyFrames {
 
   Transport& transport_;
   std::map<ConnId, peer::PieceSender> links_;  // none is empty
+  std::set<ConnId> silent_;
+  uint64_t silences_ = 0;
 };
 
 }  // namespace chainring::node

@@ -421,8 +421,10 @@ void AcceptedLinks::check_silence(ConnId conn, Peer& peer) {
   const Micros interval = view_.settings.number(Setting::heartbeat_ms) * kMicrosPerMilli;
   const bool has_input = peer.waits_for_turn || peer.is_blocked;
   peer.quiet_for = has_input ? 0 : std::min(peer.quiet_for + interval, view_.now.mono - peer.read_at);
-  // A node pings an idle link several times in a lease [silent-head].
-  if (!peer.is_router()) members_.note_silence(conn, peer.quiet_for >= view_.lease_length());
+  // A peer pings an idle link several times in a lease [silent-head].
+  const bool is_silent = peer.quiet_for >= view_.lease_length();
+  reply_frames_.note_silence(conn, is_silent);
+  if (!peer.is_router()) members_.note_silence(conn, is_silent);
   if (peer.quiet_for < peer::kUnheardLeases * view_.lease_length()) return;
   if (transport_.unsent(conn) <= kOutputLowWater)
     protocol::send_frame(transport_, conn, FrameType::unheard, protocol::Unheard{peer.quiet_for});

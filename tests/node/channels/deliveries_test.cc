@@ -111,6 +111,20 @@ TEST_CASE_METHOD(Listening,
   CHECK(heard() == Said{"x", "y", "!", "z!"});
 }
 
+TEST_CASE_METHOD(Listening, "Deliveries: a reply does not wait for a process that has been silent for a lease",
+                 "[reply-follows-message]") {
+  scene.serve({kSelf});
+  const ConnId router = scene.router();
+  link();
+  const Micros silence = (node_settings().number(Setting::lease_ms) + 200) * kMicrosPerMilli;
+  const Micros before = silence / GENERATE(1, 2);
+  scene.pass(before);
+  scene.ask(router, 1, {"PUBLISH", "a", "x"}, 1);
+  scene.pass(silence - before);
+  CHECK(scene.replies(router) == Said{"1 0 1 :1\r\n"});
+  CHECK(heard() == Said{"x", "!"});
+}
+
 TEST_CASE_METHOD(Listening, "Deliveries: a publisher waits while a listening process is full", "[messages-wait]") {
   scene.serve({kSelf});
   const ConnId router = scene.router();
