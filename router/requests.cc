@@ -238,9 +238,9 @@ std::vector<Place> Requests::places_of_transaction(Place first, const protocol::
   return places;
 }
 
-// [split-commands]
+// [split-commands]. The first cluster map may put all keys into one slot, where every command is atomic [one-slot].
 void Requests::make_atomic(const session::ClientRequest& request) {
-  const std::string_view listed = settings_.text(Setting::split_commands);
+  const std::string_view listed = table_.version() == 0 ? std::string_view() : settings_.text(Setting::split_commands);
   if (!must_be_atomic(*request.command, listed, plan_.keys.size(), request.bytes.size())) return;
   plan_.kind = Plan::Kind::spans;
   plan_.place = first_slot_of(plan_);

@@ -49,6 +49,17 @@ TEST_CASE("Router: requests that come before the first table wait for it") {
   CHECK(rig.read(client) == "+OK\r\n");
 }
 
+TEST_CASE("Router: a command that comes before the first table stays whole without sharding", "[one-slot]") {
+  Rig rig;
+  rig.request(rig.connect(), {"DEL", test::key_in(1), test::key_in(2), test::key_in(3)});
+  protocol::TableMessage unsharded = rig.table({1});
+  unsharded.rules = {std::string(protocol::kUnshardedRule)};
+  rig.publish(unsharded);
+  const auto arrived = rig.requests(1);
+  REQUIRE(arrived.size() == 1);
+  CHECK_THAT(arrived[0].transaction, Catch::Contains(test::key_in(1)) && Catch::Contains(test::key_in(3)));
+}
+
 TEST_CASE("Router: a bounce parks the slot, the first request is sent again alone, the others follow its answer",
           "[only-a-pause]") {
   Served served;
