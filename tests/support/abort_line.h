@@ -50,6 +50,21 @@ inline void catch_ends_of_runs() {
   }
 }
 
+// While it exists, the time of the run does not count. It is for work that has a bound of its own.
+class UncountedTime {
+ public:
+  UncountedTime() {
+    const itimerval stopped = {};
+    setitimer(ITIMER_PROF, &stopped, &left_);
+  }
+  ~UncountedTime() { setitimer(ITIMER_PROF, &left_, nullptr); }
+  UncountedTime(const UncountedTime&) = delete;
+  UncountedTime& operator=(const UncountedTime&) = delete;
+
+ private:
+  itimerval left_ = {};
+};
+
 // Call it at the beginning of a run. After abort(), a crash, or more than `takes_most` of processor time, the process
 // prints this line and ends with a non-zero status.
 inline void set_abort_line(std::string line, Micros takes_most = kRunTakesMost) {

@@ -12,6 +12,7 @@
 #include "protocol/slot.h"
 #include "tests/sim/history/engine_model.h"
 #include "tests/sim/history/long_value.h"
+#include "tests/support/abort_line.h"
 
 namespace chainring::sim {
 namespace {
@@ -531,6 +532,7 @@ Verdict judge(std::vector<Operation> operations, size_t states_max, bool keys_ma
                                     [](const Operation& op) { return op.kind == Operation::Kind::run; });
   if (has_runs) model.emplace(protocol::slot_of(operations[0].key));
   EngineModel* const engine = model ? &*model : nullptr;
+  const testing::UncountedTime uncounted;  // a search that uses all its states takes half a minute
   Search search(operations, bounds, engine);
   Verdict verdict;
   verdict.linearizable = search.go();
