@@ -1,6 +1,7 @@
 #include "tests/sim/faults/outage.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/text.h"
 #include "coordinator/coordinator.h"
@@ -19,6 +20,13 @@ constexpr Micros kOutageHandledWithin = 15 * kMicrosPerSecond;
 constexpr Micros kHealthyEndBackWithin = 6 * kMicrosPerSecond;
 constexpr Micros kWritesMeasuredFor = 3 * kMicrosPerSecond;
 constexpr int64_t kKeptKeysPercentLeast = 90;  // backlogs take some memory [missed-records]
+
+// DBSIZE would count the keys twice that are moving to another slot.
+int64_t count_distinct(const protocol::ReplyValue& keys) {
+  std::set<std::string_view> names;
+  for (const protocol::ReplyValue& key : keys.items) names.insert(key.text);
+  return std::ssize(names);
+}
 
 // Lets the process run only in short slices, independently of all others.
 void starve(World& world, HostId host, Millis pause_most, Micros until) {
@@ -75,7 +83,8 @@ void Outage::run() {
   start_clients();
   fill_cache();
   const Micros usual = measure_writes();
-  const int64_t keys_before = ask(0, {{"DBSIZE"}}).integer;
+  const int64_t keys_before = count_distinct(ask(0, {{"KEYS", "*"}}));
+  if (keys_before == 0) cluster_.violate("the full cache shows no keys");
 
   world_.say("outage", concat("kind ", static_cast<int>(kind_), " begins"));
   if (kind_ == Kind::starved) {
@@ -95,9 +104,9 @@ void Outage::run() {
     check_routers();
     if (const Micros now = measure_writes(); now > 2 * usual)
       cluster_.violate(concat("the p99 of writes at healthy routers has risen from ", usual, " to ", now, " us"));
-    const protocol::ReplyValue keys = ask(healthy_router(), {{"DBSIZE"}});
-    if (100 * keys.integer < kKeptKeysPercentLeast * keys_before)
-      cluster_.violate(concat("the cache had ", keys_before, " keys, and has ", keys.integer, " ", keys.text));
+    const protocol::ReplyValue keys = ask(healthy_router(), {{"KEYS", "*"}});
+    if (const int64_t kept = count_distinct(keys); 100 * kept < kKeptKeysPercentLeast * keys_before)
+      cluster_.violate(concat("the cache had ", keys_before, " keys, and has ", kept, " ", keys.text));
   }
 
   world_.say("outage", "ends");
