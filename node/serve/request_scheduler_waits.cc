@@ -301,7 +301,8 @@ void RequestScheduler::give_up(Request& request, std::string_view error) {
   if (request.source->admit(request) == RequestSource::Admission::answered) return;
   request.now = view_.key_time();
   if (request.number != 0 && (!wait_unless_running(request, HoldReason::busy) || has_run(request))) return;
-  store_.committer.refuse(request, concat(request.command == nullptr ? protocol::errors::kExecAbort : "", error));
+  const bool is_exec = request.command == nullptr && !request.has(protocol::kRequestSingle);
+  store_.committer.refuse(request, concat(is_exec ? protocol::errors::kExecAbort : "", error));
 }
 
 Micros RequestScheduler::next_tick() const {

@@ -2,6 +2,7 @@
 // by their SHA1 [long-command, abort-undoes, used-keys, shared-scripts].
 #include "engine/script/sha1.h"
 #include "tests/node/scene.h"
+#include "tests/node/transaction/part.h"
 
 #include <catch2/catch.hpp>
 
@@ -89,6 +90,25 @@ TEST_CASE("Scripts: after busy-reply-threshold others who want the slot are told
   CHECK(scene.net.take_output(waits) == busy);
   CHECK(scene.net.take_output(all) == busy);
   CHECK(scene.replies(router) == Said{"1 8 1 ", "1 0 1 " + busy});
+}
+
+TEST_CASE("Scripts: a command on several slots that meets a busy one gets BUSY, and only EXEC gets EXECABORT") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId router = scene.router();
+  CHECK(scene.say(scene.client(), "CONFIG SET lua-time-limit 1000") == "+OK\r\n");
+  CHECK(tell(scene, scene.client(), {"EVAL", kEndless, "1", "{t}a"}).empty());
+  const bool is_exec = GENERATE(false, true);
+  protocol::Request request;
+  request.epoch = request.attempt = 1;
+  request.id = request.number = 1;
+  request.slot = protocol::slot_of("{t}a");
+  request.flags = protocol::kRequestWrite | protocol::kRequestTransaction | protocol::kRequestSpans;
+  if (!is_exec) request.flags |= protocol::kRequestSingle;
+  scene.send(router, protocol::FrameType::request, request, work({{"MSET", "{t}a", "1", "{u}a", "1"}}));
+  scene.advance(1'100'000);
+  CHECK(scene.replies(router).back() ==
+        concat("1 0 1 -", is_exec ? protocol::errors::kExecAbort : "", protocol::errors::kBusyScript, "\r\n"));
 }
 
 TEST_CASE("Scripts: replies and records go by the keys that were used, declared or not", "[used-keys]") {

@@ -392,6 +392,13 @@ void Client::answered(const protocol::ReplyValue& reply) {
   const Open open = open_.front();
   open_.pop_front();
   ++notebook_.answered;
+  const bool is_of_exec = std::exchange(is_queuing_, reply.text == "QUEUED");
+  if (is_of_exec && reply.kind == Kind::error && reply.text.starts_with(protocol::errors::kExecAbort)) {
+    protocol::ReplyValue cause = reply;  // it is judged like the same error of any other command
+    cause.text.erase(0, protocol::errors::kExecAbort.size());
+    ++notebook_.errors;
+    return failed(open, cause);
+  }
   if (reply.kind == Kind::error) ++notebook_.errors;
   if (open.what == Open::What::scan || open.what == Open::What::keys || open.what == Open::What::dbsize) {
     notebook_.all_slots_calls.push_back({plan_.id, open.called, world_time_});

@@ -141,6 +141,7 @@ class Client final : public Process {
   };
   // What was called until then may have run as a transaction, under the numbers of another slot [transaction-order].
   Micros mset_answered_at_ = 0;
+  bool is_queuing_ = false;              // the last reply was QUEUED
   std::vector<GivenUp> given_up_;        // writes given up on this connection whose outcome is still open
   std::optional<std::string> same_key_;  // the key that an eager client uses again
   std::optional<size_t> watching_;       // the GET of a compare-and-set that is not finished
