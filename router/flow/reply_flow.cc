@@ -122,11 +122,20 @@ bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFli
   const uint64_t position = ticket_of(item).position;
   const bool would_be_early = weighs && room_.is_out_of_order() && !client.replies.is_first(position);
   if (!is_parked && !is_overdue && (would_be_early || exceeds_window(client, position, now))) return true;
+  if (is_parked && would_be_early && !is_awaited(link, request->place)) return true;
   if ((request != nullptr && takes_many_along(link, *request, weighs)) ||
       (weighs && (link.heavy_max == 0 || room_.must_read_first(client))))
     return waits_for_memory_ = true;
   // [link-window]. Other clients may wait for any request of a parked slot, so those count apart [oldest-passes].
   return weighs && ++(is_parked ? link.parked : link.heavy) > link.heavy_max;
+}
+
+// Nodes bounce writes while they wait for receipts. If those all ran afterwards, their early replies would have no
+// limit.
+bool ReplyFlow::is_awaited(LinkReview& link, Place place) const {
+  const auto [known, is_new] = link.awaited.try_emplace(place);
+  if (is_new) known->second = dispatcher_.is_awaited(place);
+  return known->second;
 }
 
 bool ReplyFlow::takes_many_along(const LinkReview& link, const Outstanding& request, bool weighs) const {

@@ -68,6 +68,7 @@ class ReplyFlow {
     size_t heavy = 0;
     size_t parked = 0;  // heavy requests of parked slots
     std::map<Place, HeldInSlot> held_in_order;
+    std::map<Place, bool> awaited;  // see Dispatcher::is_awaited()
   };
 
   void note_long_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now);
@@ -75,6 +76,7 @@ class ReplyFlow {
   [[nodiscard]] Wishes wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now);
   [[nodiscard]] bool must_hold(LinkReview& link, session::Client& client, const InFlight& item, Micros now);
   [[nodiscard]] bool exceeds_window(session::Client& client, uint64_t position, Micros now) const;
+  [[nodiscard]] bool is_awaited(LinkReview& link, Place place) const;
   [[nodiscard]] bool takes_many_along(const LinkReview& link, const Outstanding& request, bool weighs) const;
   void tell(Lane& lane, const Wishes& wishes);
   [[nodiscard]] bool is_heavy(const session::Client& client, const Outstanding* request) const;

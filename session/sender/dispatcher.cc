@@ -450,6 +450,12 @@ bool Dispatcher::waits_for(const Lane& lane) const {
                      [&](const Outstanding& one) { return one.lane == &lane || lanes_.lane(one.place) == &lane; });
 }
 
+bool Dispatcher::is_awaited(Place place) {
+  return std::ranges::any_of(queues_[place].requests(), [this](const Outstanding& request) {
+    return request.may_have_run || receiver_.is_next(request.to);
+  });
+}
+
 void Dispatcher::mark_misplaced(Outstanding& request) {
   if (!std::exchange(request.misplaced, true)) ++misplaced_;
 }

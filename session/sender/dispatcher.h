@@ -197,6 +197,8 @@ class Dispatcher {
 
   [[nodiscard]] const RequestPool& requests() const { return pool_; }
   [[nodiscard]] bool is_parked(Place place) { return queues_[place].parked(); }
+  // Whether a client needs one of the place's replies next, or a node may keep one of them [oldest-passes].
+  [[nodiscard]] bool is_awaited(Place place);
   [[nodiscard]] size_t parked_bytes() const { return parked_bytes_; }
   [[nodiscard]] size_t parked_places() const { return queues_.parked(); }
   // Since the start: requests that were taken back to be sent again, and requests that were given up at their deadline.

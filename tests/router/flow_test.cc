@@ -106,6 +106,30 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: early replies neither stop the links nor e
   CHECK(requests(2).size() > 10);  // they are asked again
 }
 
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: a bounced write is held while its reply would be early", "[oldest-passes]") {
+  std::vector<ConnId> clients;
+  for (Slot slot = 0; slot < 6; ++slot) {
+    clients.push_back(get(slot, 1));
+    request(clients.back(), {"GETDEL", test::key_in(16000 + slot)});
+  }
+  request(clients.front(), {"GETDEL", test::key_in(16100)});
+  const auto firsts = requests(1);
+  const auto writes = requests(2);
+  bounce(2, writes.back().header.id);
+  for (size_t index = 0; index < clients.size(); ++index) reply(2, writes[index].header.id, page);
+  advance(100);
+  const uint64_t retry = requests(2).at(0).header.id;
+  CHECK(held.contains(retry));
+
+  SECTION("its client gets the earlier replies") {
+    reply(1, firsts.front().header.id, "$-1\r\n");
+    CHECK(read(clients.front()).size() == 5 + page.size());
+  }
+  SECTION("another client needs the slot") { request(connect(), {"SET", test::key_in(16100), "v"}); }
+  advance(20);
+  CHECK_FALSE(held.contains(retry));
+}
+
 TEST_CASE_METHOD(FlowRig, "RequestFlow: heavy writers take turns on a link, and others pass", "[link-line]") {
   constexpr size_t kWriters = 30;
   const std::string value(100'000, 'v');
