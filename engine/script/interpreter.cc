@@ -131,6 +131,7 @@ bool Interpreter::run(Activity& activity, lua_CFunction body, void* argument) {
   random_seeded = false;
   json_settings = {};
   worked_ = 0;
+  text_bytes_ = 0;
   failure_.message.clear();
   rounds_ = 0;
   if (body != body_) {
@@ -198,6 +199,7 @@ int Interpreter::note_failure(lua_State* lua) {
 
 void Interpreter::count(lua_State* lua, lua_Debug*) {
   Interpreter& self = of(lua);
+  self.text_bytes_ = 0;
   const int period = period_for(self.used_);
   const auto spent = static_cast<size_t>(self.period_);
   if (period != self.period_) {

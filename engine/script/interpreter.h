@@ -65,6 +65,8 @@ class Interpreter {
   }
   [[nodiscard]] lua_State* lua() const { return lua_; }
   [[nodiscard]] size_t memory_bytes() const { return used_; }
+  // The text that a C function is putting together outside of Lua's memory.
+  [[nodiscard]] size_t text_bytes() const { return text_bytes_; }
   // What the activity may use. Texts that are put together outside of Lua's memory have the same limit.
   [[nodiscard]] size_t memory_max() const { return limit_; }
   // Frees a part of what no script can reach any more. Returns whether that ended a round over all memory.
@@ -102,6 +104,7 @@ class Interpreter {
   // For texts that are put together outside of Lua's memory. It counts as the work on one value, and on its bytes.
   void append(lua_State* lua, std::string& out, std::string_view text) {
     if (out.size() + text.size() > limit_) luaL_error(lua, "not enough memory");
+    text_bytes_ = out.size() + text.size();
     const size_t last = append_in_parts(out, text, [&] { work(lua, kBytesPerPace / kBytesPerWork); });
     work(lua, kWorkPerValue + last / kBytesPerWork);
   }
@@ -203,6 +206,7 @@ class Interpreter {
   lua_State* thread_ = nullptr;
   Activity* activity_ = nullptr;
   size_t used_ = 0;
+  size_t text_bytes_ = 0;    // 0 again when instructions are counted
   size_t limit_ = SIZE_MAX;  // SIZE_MAX: the allocator refuses nothing
   size_t alarm_ = SIZE_MAX;  // when more is used, the next instruction is counted
   int period_ = 0;           // instructions between two counts

@@ -10,7 +10,7 @@
 namespace chainring::engine {
 namespace {
 
-// Lua frees what is left of short scripts along with the next ones.
+// Lua frees what is left of short scripts along with the next ones. All idle interpreters together may keep so much.
 constexpr size_t kLitterBytes = size_t{4} << 20;
 constexpr size_t kSha1Digits = 40;
 
@@ -72,13 +72,20 @@ std::unique_ptr<Interpreter> ScriptRuntime::take() {
   if (idle_.empty()) return std::make_unique<Interpreter>();
   std::unique_ptr<Interpreter> interpreter = std::move(idle_.back());
   idle_.pop_back();
+  idle_bytes_ -= interpreter->memory_bytes();
   return interpreter;
+}
+
+bool ScriptRuntime::keep_if_it_fits(std::unique_ptr<Interpreter>& interpreter) {
+  if (idle_bytes_ + interpreter->memory_bytes() > kLitterBytes) return false;
+  idle_bytes_ += interpreter->memory_bytes();
+  idle_.push_back(std::move(interpreter));
+  return true;
 }
 
 void ScriptRuntime::give_back(std::unique_ptr<Interpreter> interpreter) {
   std::erase(leased_, interpreter.get());
-  const bool littered = interpreter->memory_bytes() > kLitterBytes;
-  (littered ? littered_ : idle_).push_back(std::move(interpreter));
+  if (!keep_if_it_fits(interpreter)) littered_.push_back(std::move(interpreter));
 }
 
 size_t ScriptRuntime::remembered() const {
@@ -88,29 +95,27 @@ size_t ScriptRuntime::remembered() const {
 }
 
 size_t ScriptRuntime::memory_bytes() const {
-  size_t bytes = 0;
-  for (const auto* const interpreters : {&idle_, &littered_}) {
-    for (const auto& interpreter : *interpreters) bytes += interpreter->memory_bytes();
-  }
+  size_t bytes = idle_bytes_;
+  for (const auto& interpreter : littered_) bytes += interpreter->memory_bytes();
   return bytes;
 }
 
+// The longest unfinished text does not count, because the script is going to pay for it when Lua gets it.
 size_t ScriptRuntime::leased_bytes() const {
   size_t bytes = 0;
-  for (const Interpreter* interpreter : leased_) bytes += interpreter->memory_bytes();
-  return bytes;
+  size_t longest_text = 0;
+  for (const Interpreter* interpreter : leased_) {
+    bytes += interpreter->memory_bytes() + interpreter->text_bytes();
+    longest_text = std::max(longest_text, interpreter->text_bytes());
+  }
+  return bytes - longest_text;
 }
 
 bool ScriptRuntime::free_some() {
   if (littered_.empty()) return false;
-  Interpreter& interpreter = *littered_.back();
-  const bool went_round = interpreter.collect_some();
-  if (interpreter.memory_bytes() <= kLitterBytes) {
-    idle_.push_back(std::move(littered_.back()));
-    littered_.pop_back();
-  } else if (went_round && interpreter.rounds() > 1) {
-    littered_.pop_back();  // what it still holds are compiled scripts
-  }
+  // After two rounds, all that it still holds are its environment and compiled scripts.
+  const bool is_clean = littered_.back()->collect_some() && littered_.back()->rounds() > 1;
+  if (keep_if_it_fits(littered_.back()) || is_clean) littered_.pop_back();
   return !littered_.empty();
 }
 

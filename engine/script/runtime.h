@@ -74,6 +74,8 @@ class ScriptRuntime {
 
   [[nodiscard]] std::unique_ptr<Interpreter> take();
   void give_back(std::unique_ptr<Interpreter> interpreter);
+  // Moves it to the idle ones if they have room for its memory.
+  [[nodiscard]] bool keep_if_it_fits(std::unique_ptr<Interpreter>& interpreter);
 
   Generation recent_;
   Generation older_;
@@ -81,6 +83,7 @@ class ScriptRuntime {
   uint64_t next_number_ = 0;
   uint64_t flushes_ = 0;
   std::vector<std::unique_ptr<Interpreter>> idle_;
+  size_t idle_bytes_ = 0;
   std::vector<std::unique_ptr<Interpreter>> littered_;  // with much that is to be freed
   std::vector<const Interpreter*> leased_;
   Millis told_millisecond_ = 0;

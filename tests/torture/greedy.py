@@ -52,6 +52,7 @@ KEYS = ["{feed}", *(f"page{number}" for number in range(1, PAGES))]  # Direct cl
 PAIRS = list(zip(KEYS, KEYS[1:]))
 GETS = [call(ONE_PAGE, "GET", key) for key in KEYS]
 SETS = [call(OK, "SET", key, PAGE) for key in KEYS]
+LONG_TEXT = bulk(b"v" * 3_000_000)
 READ_FEED = call(b"*500\r\n" + 500 * bulk(ITEM), "LRANGE", "feed", 0, -1)
 
 
@@ -73,6 +74,14 @@ def large_after_small(client):
 def transactions(client):
     for pair in some(PAIRS, 3)(client):
         yield from (call(OK, "MULTI"), *(call(b"+QUEUED\r\n", "GET", key) for key in pair), call(TWO_PAGES, "EXEC"))
+
+
+def counting_scripts(client):
+    """A script that runs twice returns nil."""
+    script = "return redis.call('INCR', KEYS[1]) == 1 and string.rep('v', 3000000)"
+    counters = [f"counter{client}:{number}" for number in range(4)]
+    return [*(call(LONG_TEXT, "EVAL", script, 1, counter) for counter in counters),
+            *(call(bulk(b"1"), "GETDEL", counter) for counter in counters)]
 
 
 def small_calls(_):
@@ -110,6 +119,7 @@ KINDS = {
     "multi": Crowd(50, transactions),
     "scripts": Crowd(50, some([call(ONE_PAGE, "EVAL", "return redis.call('GET', KEYS[1])", 1, key) for key in KEYS],
                               8)),
+    "writing scripts": Crowd(50, counting_scripts),
     "slow readers": Crowd(40, some(GETS, 8), pause=0.06),
     "direct": Crowd(100, some([READ_FEED, GETS[0], SETS[0]], 3), direct=True),
 }

@@ -154,6 +154,23 @@ TEST_CASE("what others do while a script is suspended stays when it is undone") 
   CHECK(session.ask({"get", "counted"}) == "$1\r\n2\r\n");
 }
 
+TEST_CASE("scripts that have run at the same time leave little memory behind", "[auto-fits]") {
+  ScriptSession session;
+  Ops others;
+  // Each script is suspended while the next one runs, so each needs an interpreter of its own.
+  const std::function<void(int)> run_nested = [&](int scripts) {
+    TestPacer pacer;
+    pacer.meanwhile = [&] {
+      if (pacer.calls == 1 && scripts > 1) run_nested(scripts - 1);
+    };
+    CHECK(session.ask_more({"eval", "return #('x'):rep(3e6)", "0"}, others, &pacer) == ":3000000\r\n");
+  };
+  run_nested(10);
+  while (session.database.free_some(1)) {
+  }
+  CHECK(session.database.script_figures().bytes < 5'000'000);
+}
+
 TEST_CASE("in a transaction, only the script's own changes are taken from the ops") {
   ScriptSession session;
   session.ask_more({"set", "k", "1"}, session.ops);

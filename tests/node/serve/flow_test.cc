@@ -137,6 +137,17 @@ TEST_CASE_METHOD(BudgetScene, "LongExecutions: a reply that outgrows the budget 
   CHECK(run("EXISTS {v}n") == ":0\r\n");
 }
 
+TEST_CASE_METHOD(BudgetScene, "LongExecutions: scripts that arrive together share the budget", "[auto-fits]") {
+  std::vector<ConnId> clients(100);
+  for (ConnId& one : clients) one = client();
+  turn();
+  for (const ConnId one : clients) net.receive(one, concat("EVAL \"return #('x'):rep(1e6)\" 1 key", one, "\r\n"));
+  turn();
+  CHECK(node.store().executions.suspended().size() < 20);
+  settle();
+  for (const ConnId one : clients) CHECK(net.take_output(one) == ":1000000\r\n");
+}
+
 TEST_CASE("LongExecutions: a transaction does not delete a value that it could not return", "[reply-fits]") {
   Scene scene;
   scene.serve({kSelf});
