@@ -115,8 +115,8 @@ void Node::add_background_parts() {
 bool Node::has_unusual_work() const {
   return store_.busy.any() || store_.executions.is_full() || !requests_.empty() ||
          (view_.table.placement().changing() && transactions_.is_active()) || coordinator_.chains_change() ||
-         moved_keys_check_.under_way() || member_links_.has_news() || accepted_links_.needs_ticks() ||
-         drain_.has_begun() || agenda_.has_deadline(kFiles);
+         moved_keys_check_.under_way() || traces_.has_new_drafts() || member_links_.has_news() ||
+         accepted_links_.needs_ticks() || drain_.has_begun() || agenda_.has_deadline(kFiles);
 }
 
 // This is all that routine traffic can cause [always-woken]. Any other event has woken all parts.

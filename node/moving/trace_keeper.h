@@ -34,6 +34,8 @@ class TraceKeeper {
   // Call it in each turn of a move, and at next_tick().
   void work(MovedKeysCheck::Marks marks);
   [[nodiscard]] Micros next_tick() const;
+  // Any record may bring a draft, also after the move has ended. Then work() is due [always-woken].
+  [[nodiscard]] bool has_new_drafts() const { return !is_active_ && has_drafts(); }
 
   // Whether sweeps may make more fallbacks [traces-bounded].
   [[nodiscard]] bool has_room() const;
