@@ -53,6 +53,7 @@ void BackupClient::turn(Now now, std::span<const NetEvent> events) {
   transport_.consume(conn_, input.size());
   if (backup_.way == BackupWay::save || backup_.way == BackupWay::bgsave) {
     read_save_reply(now.mono);
+    if (has(NetEvent::Kind::closed)) left_saves_.insert(backup_.router);
   } else {
     read_stream(has(NetEvent::Kind::closed));
   }
@@ -84,12 +85,20 @@ void BackupClient::read_stream(bool is_closed) {
 void BackupClient::read_save_reply(Micros now) {
   if (now >= poll_at_) {
     poll_at_ = kNever;
-    send("INFO persistence\r\n");
+    send(std::exchange(asks_again_, false) ? kBackupRequests[static_cast<size_t>(backup_.way)]
+                                           : "INFO persistence\r\n");
   }
   protocol::ReplyValue reply;
   if (protocol::parse_reply(received_, reply).state != protocol::ReplyExtent::State::ready) return;
   received_.clear();
   const auto says = [&](std::string_view words) { return reply.text.find(words) != std::string::npos; };
+  // A save goes on without its client, and the router refuses a second one until it has ended.
+  if (left_saves_.contains(backup_.router) && says("already in progress")) {
+    asks_again_ = true;
+    poll_at_ = now + kPollSaveEvery;
+    return;
+  }
+  left_saves_.erase(backup_.router);
   if (reply.kind == protocol::ReplyValue::Kind::error) return end(reply.text);
   if (says("Background saving started") || says("rdb_bgsave_in_progress:1")) {
     poll_at_ = now + kPollSaveEvery;
@@ -103,6 +112,7 @@ void BackupClient::read_save_reply(Micros now) {
 void BackupClient::end(std::string_view error) {
   transport_.close(std::exchange(conn_, kNoConn));
   poll_at_ = kNever;
+  asks_again_ = false;
   const bool may_retry = backup_.way == BackupWay::retrying_sync && backup_.retries < kBackupRetriesMax;
   if (may_retry && error.starts_with("-TRYAGAIN ")) {
     ++backup_.retries;

@@ -3,6 +3,7 @@
 // Thread-safety: none. The world and the hosts are not owned and outlive it. Units: the world's time.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "tests/sim/hosts.h"
@@ -57,6 +58,8 @@ class BackupClient final : public Process {
   Transport& transport_;
   ConnId conn_ = kNoConn;
   Micros poll_at_ = kNever;
+  std::set<size_t> left_saves_;  // the routers at which it has lost its connection during a save
+  bool asks_again_ = false;      // at poll_at_
   std::string received_;
   Backup backup_;
 };
