@@ -222,7 +222,10 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
     return;
   }
   auto& request = static_cast<Outstanding&>(*item);
-  if (waits_on) return requests_.extend_deadline(request);
+  if (waits_on) {
+    requests_.extend_deadline(request);
+    return dispatcher_.let_others_pass(request, now_.mono);
+  }
   if (reply.status == protocol::ReplyStatus::not_leader) on_not_leader(body);
   if (reply.status == protocol::ReplyStatus::done) note_answer(lane, request, body.size());
   if (reply_flow_.lacks_room_for(request, body.size())) reply.status = protocol::ReplyStatus::unsettled;

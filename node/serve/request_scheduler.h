@@ -48,6 +48,7 @@ struct Request : Execution {
   uint16_t flags = 0;                          // of protocol::RequestFlag
   bool slot_is_fixed = false;                  // a direct client's: the slot does not follow from its arguments
   bool is_abandoned = false;                   // nobody waits for its reply [abandoned-reads]
+  bool is_probe = false;                       // its router sends nothing more for the slot until it hears of it
 
   [[nodiscard]] bool has(protocol::RequestFlag flag) const { return (flags & flag) != 0; }
   [[nodiscard]] bool is_direct() const { return to.link == kNoConn; }
@@ -118,6 +119,9 @@ class RequestSource : public ReplyReceiver {
   virtual void send_back(const Request& request, protocol::ReplyStatus status) = 0;
   // The request is not executed, and its client gets this error.
   virtual void refuse(const Request& request, std::string_view why) = 0;
+  // The first parked request of a queue waits for a key to move, which can take seconds. Returns false if it has to be
+  // sent back, because its sender waits for it [clients-wait-apart].
+  [[nodiscard]] virtual bool may_await_fetch(Request& /*request*/) { return true; }
   // A parked request begins and ends to wait for this reason.
   virtual void hold(const Request& /*request*/, session::HoldReason /*reason*/) {}
   virtual void end_hold(const Request& /*request*/, session::HoldReason /*reason*/) {}
@@ -225,6 +229,7 @@ class RequestScheduler {
   // Wants the keys that have to arrive for a request that waits behind others.
   [[nodiscard]] std::optional<uint64_t> want_keys(const Request& request);
   [[nodiscard]] bool awaits_fetch(const Parked& parked) const;
+  [[nodiscard]] bool end_if_hopeless(Iterator parked);
   [[nodiscard]] Micros keys_progressed_at(const Parked& parked) const;
 
   void park(Request& request, Wait wait);

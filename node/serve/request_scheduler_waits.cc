@@ -280,14 +280,28 @@ bool RequestScheduler::advance(Iterator parked) {
     request.source->hold(request, parked->wait.reason);
   }
   if (parked->wait.reason == HoldReason::execution) return false;
+  return end_if_hopeless(parked);
+}
+
+// Returns whether the request has left the queue.
+bool RequestScheduler::end_if_hopeless(Iterator parked) {
+  Request& request = parked->request;
+  const Wait& wait = parked->wait;
+  const bool is_behind_copy = wait.ticket != 0 && store_.locks().copied_at(wait.slot) != 0;
+  if ((wait.is_for_arrival() || is_behind_copy) && !request.source->may_await_fetch(request)) {
+    end_wait(*parked);
+    request.source->send_back(request, ReplyStatus::bounced);
+    remove(parked);
+    return true;
+  }
   std::string_view error = is_busy(request) ? busy_error(request.slot, request.to.came_at) : std::string_view();
   if (const Micros late_at = deadline(*parked); error.empty() && view_.now.mono < late_at) {
     check_at_ = std::min(check_at_, late_at);
     return false;
   }
-  if (error.empty() && parked->wait.reason == HoldReason::keys)
-    error = rule_for(is_in_doubt(parked->wait) ? Cause::unserved : Cause::keys).error;
-  if (parked->wait.reason == HoldReason::log) error = rule_for(Cause::log).error;
+  if (error.empty() && wait.reason == HoldReason::keys)
+    error = rule_for(is_in_doubt(wait) ? Cause::unserved : Cause::keys).error;
+  if (wait.reason == HoldReason::log) error = rule_for(Cause::log).error;
   end_wait(*parked);
   give_up(request, error);
   remove(parked);

@@ -178,13 +178,26 @@ bool RouterRequests::has_other_users(const Request& request) const {
 
 // Whether this member cannot execute the request now. Later requests must not overtake a bounced request of the same
 // slot [client-order].
-[[gnu::always_inline]] inline bool RouterRequests::must_bounce(const Request& request) {
+[[gnu::always_inline]] inline bool RouterRequests::must_bounce(Request& request) {
   Sender& sender = senders_.at(request.to.link);
   const auto bounced = sender.bounced.find(request.slot);
   const bool behind = bounced != sender.bounced.end() && request.to.attempt <= bounced->second;
   if (behind || !view_.serving() || !store_.chains().takes_request(request.slot, request.epoch)) return true;
-  if (bounced != sender.bounced.end()) sender.bounced.erase(bounced);
+  if (bounced == sender.bounced.end()) return false;
+  sender.bounced.erase(bounced);
+  request.is_probe = true;
+  if (view_.table.placement().is_moving()) requests_.note_change();  // for may_await_fetch()
   return false;
+}
+
+// After a bounce, a router waits for all its requests in the slot, and then for the first one that it sends again.
+bool RouterRequests::may_await_fetch(Request& request) {
+  if (!requests_.passes_others(request.slot, request.flags, request.ordered_with)) return true;
+  const auto& bounced = senders_.at(request.to.link).bounced;
+  if (const auto last = bounced.find(request.slot); last != bounced.end()) return request.to.attempt > last->second;
+  if (std::exchange(request.is_probe, false))
+    answer(request.to.link, request.to.request, request.slot, ReplyStatus::in_line, {});
+  return true;
 }
 
 // Whether this member may answer a read of the slot [lease-check, reply-waits], as its head or not.
@@ -229,6 +242,7 @@ std::optional<Wait> RouterRequests::after_try(Request& request, bool taken) {
     uint32_t& attempt = senders_.at(to.link).bounced[slot];
     attempt = std::max(attempt, to.attempt);
     ++counts_.bounced;
+    if (view_.table.placement().is_moving()) requests_.note_change();  // for may_await_fetch()
   }
   answer(to.link, to.request, slot, status, {});
 }

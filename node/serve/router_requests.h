@@ -135,6 +135,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
     send_back(request.slot, request.to, status);
   }
   void refuse(const Request& request, std::string_view why) override;
+  [[nodiscard]] bool may_await_fetch(Request& request) override;
   void hold(const Request& request, session::HoldReason reason) override;
 
   // Sets the command and its arguments. Returns whether the payload is one known command whose arity fits.
@@ -148,7 +149,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   void skip_joint_read(ConnId link, const protocol::SlotsRequest& head, std::string_view body);
   [[nodiscard]] bool has_other_users(const Request& request) const;
   [[nodiscard]] bool may_read(const Request& request) const;
-  [[nodiscard]] bool must_bounce(const Request& request);
+  [[nodiscard]] bool must_bounce(Request& request);
   void send_back(Slot slot, const Destination& to, protocol::ReplyStatus status);
   void keep_early(const Request& request);
   void try_early(KeyWaiters::Turn turn);

@@ -155,6 +155,8 @@ class Dispatcher {
   void note_commit(const Outstanding& write) { queues_[write.place].note_commit(write); }
   // The head of its place has said that the request is under way: it is given up at `deadline`, and not earlier.
   void wait_on(Outstanding& request, Micros deadline);
+  // The head has said so of this request. If that is a probe, the requests behind it need not wait for its answer.
+  void let_others_pass(Outstanding& probe, Micros now);
   // The same for all requests with these tickets. REQUIRES: they include the later tickets of the same clients.
   void extend(const std::function<bool(Ticket)>& waits, Micros deadline);
   // Ends the parked reads of clients that have left [abandoned-reads].

@@ -74,6 +74,21 @@ void Dispatcher::park_deferred(Outstanding& request, Micros now) {
   queues_.park(queues_[request.place], now);
 }
 
+// [clients-wait-apart]. The head has admitted the probe, so it serves the slot. A request that needs more than to be
+// sent again keeps the place parked, and so does one that is older than the probe.
+void Dispatcher::let_others_pass(Outstanding& probe, Micros now) {
+  SlotQueue& queue = queues_[probe.place];
+  if (!probe.passes_others || !queue.is_probe(probe) || probe.lane != lanes_.lane(probe.place)) return;
+  bool is_behind = false;
+  for (Outstanding& request : queue.requests()) {
+    is_behind = is_behind || &request == &probe;
+    if (request.misplaced || (request.waits() && (!is_behind || request.was_lost() || is_refused(request) ||
+                                                  receiver_.must_return(request.to))))
+      return;
+  }
+  send_waiting(queue, *probe.lane, now);
+}
+
 // The deferred requests of its client wait as long. They are extended once, however many requests they wait for.
 void Dispatcher::wait_on(Outstanding& request, Micros deadline) {
   pool_.extend(request, deadline);

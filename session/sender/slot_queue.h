@@ -4,7 +4,8 @@
 // A place is *flowing* when requests leave as they come, and *parked* when they wait. It is parked when a request did
 // not come to an end: a bounce, a broken link, or an answer of an older epoch. It stays parked until its head has
 // answered a request that was sent after that. While the place is parked and nothing is in flight, the first request
-// alone is sent as a probe. When the probe is answered, all others follow in their order.
+// alone is sent as a probe. When the probe is answered, all others follow in their order. They also follow if the head
+// keeps the probe waiting, and lets other clients pass it.
 //
 // *Replica reads* are in flight at any member of the chain, also while the place is parked. They have no order
 // with requests of other clients. Reads of one client are ordered with its other requests, see order_constraint().
@@ -136,6 +137,10 @@ class alignas(64) SlotQueue {
   // Whether a request that was sent under the present attempt has been answered: the head serves, although the place is
   // parked.
   [[nodiscard]] bool serving() const { return serving_; }
+  // Whether the place is parked, and only this request is in flight to the head, under the present attempt.
+  [[nodiscard]] bool is_probe(const Outstanding& request) const {
+    return parked_ && !serving_ && out_ == 1 && request.out() && !request.replica_read && request.attempt == attempt_;
+  }
 
   // The newest epoch of the slot that is known. A reply of an older epoch must not be used [lease-check].
   [[nodiscard]] Epoch epoch() const { return epoch_; }

@@ -100,6 +100,21 @@ TEST_CASE("Move: no request fails however long its key is copied", "[copies-rene
   CHECK(scene.world().now() - began > 5 * timeout * kMicrosPerMilli);
 }
 
+TEST_CASE("Move: other clients pass a write to a large key after a bounce", "[clients-wait-apart]") {
+  SlowCopyScene scene;
+  scene.begin_move();
+  scene.wait_for_draft();
+  const PipelineCaller& write = scene.begin(0, {{"ZINCRBY", "app:board", "1", "player-7"}});
+  scene.pass_ms(20);
+  // The head bounces a script that uses a key of another slot, and with it all requests that the router has sent.
+  const PipelineCaller& script = scene.begin(0, {{"EVAL", "return redis.call('INCR', 'far')", "1", "app:new"}});
+  scene.pass_ms(50);
+  CHECK(scene.say({"SET", "app:1", "passes"}) == "OK");
+  CHECK_FALSE(write.reply().has_value());
+  CHECK(scene.reply_of(write).text == "8");
+  CHECK(scene.reply_of(script).integer == 1);
+}
+
 // The pause stops the sweeps, so each key is fetched. A head remembers fewer arrivals than this for other requests.
 TEST_CASE("Move: a request for very many keys is answered", "[fetches-in-turn]") {
   constexpr int kKeys = 2 * node::ArrivingKeys::kKnownKeysMax + 10'000;
