@@ -140,7 +140,10 @@ TEST_CASE("Recovery: empty coordinators that bootstrap a new cluster drop the no
   Recovering group(GENERATE(range<uint64_t>(1, 6)));
   for (const char* name : {"n1", "n2", "n3"}) group.running(name).keep_cluster();
   group.configure(Setting::founding, std::string(Settings(kCoordinatorRole).text(Setting::founding)));
-  group.start_coordinators();
+  group.start(0);
+  group.start(1);
+  group.pass(GENERATE(0, 700, 1100, 1500) * kMicrosPerMilli);  // The nodes connect before there is a cluster.
+  group.start(2);
   group.pass(5 * kMicrosPerSecond);
   REQUIRE(group.has_leader());
   CHECK(group.leader()->state().ring().cluster_id() != group.cluster);

@@ -219,6 +219,22 @@ TEST_CASE("DiskCopies: the last spare copy goes when room is short, but not one 
   CHECK(log_files(f.disk).size() == (serves ? 1 : 2));
 }
 
+TEST_CASE("DiskCopies: a log that may count stays although no newer log refers to it", "[old-logs-stay]") {
+  CountedLog f;
+  f.first.write({"SET", LogRig::key(0, 1), std::string(200'000, 'v')});
+  f.first.pass(kSecond);
+  f.disk.set_capacity(f.first.budget.reserve() + f.first.budget.data() * 2);
+  f.second.set(Setting::appendonly, "no");
+  f.second.set(Setting::workers, "4");
+  f.second.survey();
+  f.second.load();
+  f.second.copies.set_wanted(false);
+  f.second.pass(2 * kSecond);
+  REQUIRE(f.second.budget.is_tight());
+  REQUIRE(f.second.log.ancestors().empty());
+  CHECK(log_files(f.disk).size() == 1);
+}
+
 TEST_CASE("DiskCopies: a start needs no room for a second copy", "[log-inherits]") {
   CountedLog f;
   f.first.write({"SET", LogRig::key(0, 1), std::string(2'000'000, 'v')});

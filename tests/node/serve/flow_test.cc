@@ -143,7 +143,8 @@ TEST_CASE_METHOD(BudgetScene, "LongExecutions: scripts that arrive together shar
   turn();
   for (const ConnId one : clients) net.receive(one, concat("EVAL \"return #('x'):rep(1e6)\" 1 key", one, "\r\n"));
   turn();
-  CHECK(node.store().executions.suspended().size() < 20);
+  const auto answered = std::ranges::count_if(clients, [&](ConnId one) { return net.unsent(one) > 0; });
+  CHECK(node.store().executions.suspended().size() + static_cast<size_t>(answered) < 20);
   settle();
   for (const ConnId one : clients) CHECK(net.take_output(one) == ":1000000\r\n");
 }
