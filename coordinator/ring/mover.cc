@@ -82,7 +82,8 @@ bool leaves_last_log(const RingState& ring, const Chain& chain, const Chain& wan
 }  // namespace
 
 // An earlier leader may have withdrawn goals.
-Mover::Mover(MemberId newest) : newest_at_begin_(newest), forgetting_since_(0) {}
+Mover::Mover(MemberId newest, Micros routers_follow_at)
+    : newest_at_begin_(newest), forgetting_since_(0), routers_follow_at_(routers_follow_at) {}
 
 void Mover::on_learned(const protocol::Learned& statement) {
   check_at(statements_wait_until_);
@@ -204,7 +205,7 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
 
 // The routers need a moment to connect to a node that is new in the chains, and to name their subscribers [gap-closes].
 GoalsEntry Mover::goals_entry(const RingState& ring, std::vector<IntendedRun> runs, Micros now) {
-  if (has_joining_member(ring, runs)) retry_at_ = std::max(retry_at_, now + kPatience);
+  if (has_joining_member(ring, runs)) retry_at_ = std::max(retry_at_, std::max(now, routers_follow_at_) + kPatience);
   return {std::move(runs), ring.ranges_version()};
 }
 

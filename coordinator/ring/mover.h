@@ -68,8 +68,9 @@ class Mover {
   };
 
   Mover() = default;  // no earlier leader has moved slots
-  // `newest` is the newest member at the beginning of the term.
-  explicit Mover(MemberId newest);
+  // `newest` is the newest member at the beginning of the term. Until `routers_follow_at`, a router may still be
+  // waiting for the previous leader.
+  explicit Mover(MemberId newest, Micros routers_follow_at = 0);
 
   // A learner's statement of what it has copied. Ignored when the learner did not know yet that goals were taken back:
   // it forgets what it copied for them, although the same goals may be set again. next_check() tells when to plan.
@@ -164,6 +165,7 @@ class Mover {
   std::map<Epoch, Micros> open_since_;  // of planned changes: since when their barrier has been open
   Micros patience_ = kPatience;
   Micros retry_at_ = 0;  // no planned barrier begins earlier
+  Micros routers_follow_at_ = 0;
   Micros spread_at_ = 0;
   std::string spreading_refusal_;
   Micros ready_since_ = kNever;

@@ -154,7 +154,7 @@ class RingLeader {
   SealPlanner seal_planner_{ring_, leases_, memory_.node_endings};
   LogBook log_book_{ring_, env_.now.mono};
   StartPlanner start_planner_{ring_, leases_, seal_planner_};
-  Mover mover_{ring_.members().last_id()};
+  Mover mover_{ring_.members().last_id(), env_.now.mono + env_.micros(Setting::lease_ms)};
   Scaler scaler_{{.has_count_file = !env_.settings.text(Setting::node_count_file).empty(),
                   .has_initial_nodes = env_.settings.number(Setting::initial_nodes) != 0}};
   ChangeMeter change_meter_;

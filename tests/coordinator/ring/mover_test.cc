@@ -72,6 +72,23 @@ TEST_CASE("Mover.plan: only the first barrier of a node waits for the routers to
   CHECK(f.step().intention);
 }
 
+TEST_CASE("Mover.plan: a new node serves only when the routers have found the new leader",
+          "[one-barrier][gap-closes]") {
+  MoverFixture f(1, 1);
+  const Micros routers_follow_at = f.now + 2 * Mover::kPatience;
+  f.mover = Mover(f.ring.members().last_id(), routers_follow_at);
+  f.add("n2");
+  f.grant_all();
+  REQUIRE(f.wish(ReshardVerb::add, "n2"));
+  REQUIRE(f.step().target);
+  REQUIRE(f.step().goals);
+  f.learn_at_once();
+  f.now = routers_follow_at;
+  CHECK_FALSE(f.step().intention);
+  f.now += Mover::kPatience;
+  CHECK(f.step().intention);
+}
+
 TEST_CASE("Mover.plan: copies that settle do not keep the next slots from being copied", "[logged-before-joining]") {
   MoverFixture f;
   const MemberId n4 = f.add("n4");
