@@ -68,7 +68,8 @@ bool DeduplicationTables::needs_receipt(Slot slot, Incarnation sender, uint64_t 
   if (!is_tight(slot)) return false;
   forget_answered(slot, sender, answered_below);
   const SlotDeduplication::Unconfirmed own = tables_[slot].unconfirmed(sender);
-  if (number < own.last_number) return false;  // a receipt covers later writes only after this one [oldest-passes]
+  // A receipt covers later writes only after this one [oldest-passes]. But it can cover the earlier ones first.
+  if (number < (may_reply_long ? own.first_number : own.last_number)) return false;
   const auto counted = long_bytes_of_.find(sender);
   const bool exceeds_share =
       is_full() && counted != long_bytes_of_.end() && counted->second > long_bytes_max_ / long_bytes_of_.size();

@@ -192,7 +192,7 @@ SlotDeduplication::Unconfirmed SlotDeduplication::unconfirmed(Incarnation sender
   const auto known = std::ranges::find(senders_, sender, &Sender::id);
   if (known == senders_.end() || known->answers.empty()) return {};
   const size_t count = known->answers.size();
-  return {count * sizeof(Answer) + known->reply_bytes, known->answers[count - 1].number};
+  return {count * sizeof(Answer) + known->reply_bytes, known->answers[0].number, known->answers[count - 1].number};
 }
 
 void SlotDeduplication::forget_answered(Incarnation sender, uint64_t answered_below) {

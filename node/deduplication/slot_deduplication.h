@@ -54,6 +54,7 @@ class SlotDeduplication {
   // What the table keeps for one sender.
   struct Unconfirmed {
     size_t bytes = 0;
+    uint64_t first_number = 0;
     uint64_t last_number = 0;
   };
   [[nodiscard]] Unconfirmed unconfirmed(Incarnation sender) const;

@@ -88,6 +88,17 @@ TEST_CASE_METHOD(ReceiptRig, "Receipts: a write waits while its router's replies
   CHECK_FALSE(tables.needs_receipt(1, kAsked, 3, 3, true));
 }
 
+TEST_CASE_METHOD(ReceiptRig, "Receipts: writes that a later one has passed get long replies one by one",
+                 "[replies-kept]") {
+  write(1, 9, SlotDeduplication::kRoomBytes);
+  CHECK_FALSE(tables.needs_receipt(1, kAsked, 1, 1, true));
+  tables.note(1, kAsked, 1, 1, 0, std::string(100'000, 'x'));
+  CHECK(tables.needs_receipt(1, kAsked, 2, 1, true));
+  CHECK_FALSE(tables.needs_receipt(1, kAsked, 2, 1, false));
+  tables.forget_answered(1, kAsked, 2);
+  CHECK_FALSE(tables.needs_receipt(1, kAsked, 2, 1, true));
+}
+
 TEST_CASE_METHOD(ReceiptRig, "Receipts: at the limit of a node, only long replies of the same router wait",
                  "[replies-kept]") {
   tables.set_maxmemory(64 << 20);
