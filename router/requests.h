@@ -158,6 +158,9 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
                                                      const protocol::CommandSpec& command) const;
   // ---- in requests_again.cc
   [[nodiscard]] bool is_misplaced(Place place, uint16_t flags, std::string_view bytes);
+  [[nodiscard]] std::optional<Place> new_home_of(const protocol::CommandSpec& command,
+                                                 std::span<const std::string_view> args) const;
+  [[nodiscard]] std::optional<Place> new_home_of(const protocol::LazyTransaction& lazy) const;
   [[nodiscard]] bool is_transaction_misplaced(Place place, uint16_t flags, const protocol::LazyTransaction& lazy) const;
   [[nodiscard]] bool runs_alone(const Recipient& to) const;
   void reroute(const Dispatcher::Submission& request);

@@ -103,14 +103,29 @@ void Requests::reroute(const Dispatcher::Submission& request) {
   is_simple && !is_heavy ? send_again(request) : lines_.add({Needs::earlier_answered, request});
 }
 
+// [rerouted-in-order]. The slot of its first key. In its former slot, a request could wait long for those of others.
+std::optional<Place> Requests::new_home_of(const protocol::CommandSpec& command,
+                                           std::span<const std::string_view> args) const {
+  const session::CommandPlacement where = placement(command, args);
+  return !where.anywhere && where.place && is_slot(*where.place) ? where.place : std::nullopt;
+}
+
+std::optional<Place> Requests::new_home_of(const protocol::LazyTransaction& lazy) const {
+  for (const protocol::QueuedCommand& queued : lazy.parsed()->commands) {
+    if (const auto home = new_home_of(*queued.spec, queued.args)) return home;
+  }
+  return std::nullopt;
+}
+
 // A request gets one reply of the form that its sender expects. So one whose keys are apart now becomes a transaction.
 // REQUIRES: it may then run alone.
 void Requests::send_again(Dispatcher::Submission request) {
   rerouted_at_ = now_.mono;
   if ((request.flags & protocol::kRequestTransaction) != 0) {
     const protocol::LazyTransaction lazy(request.bytes, request.db);
-    if (is_transaction_misplaced(request.place, request.flags, lazy)) return span_as(request, lazy);
-    return dispatcher_.submit(request, now_.mono);
+    if (!is_transaction_misplaced(request.place, request.flags, lazy)) return dispatcher_.submit(request, now_.mono);
+    request.place = new_home_of(lazy).value_or(request.place);
+    return span_as(request, lazy);
   }
   if (!is_misplaced(request.place, request.flags, request.bytes)) return dispatcher_.submit(request, now_.mono);
   const protocol::CommandSpec& command = route_again(request.bytes);
@@ -141,6 +156,7 @@ void Requests::send_again(Dispatcher::Submission request) {
     request.bytes = first_key_only;
   } else {
     request.flags &= static_cast<uint16_t>(~protocol::kRequestAnyMember);
+    request.place = new_home_of(command, parser_.args()).value_or(request.place);
     return span(request);
   }
   dispatcher_.submit(request, now_.mono);

@@ -156,7 +156,7 @@ TEST_CASE("Router: a request whose keys new rules take apart becomes a transacti
   REQUIRE(alone.size() == 1);
   CHECK((alone[0].header.flags & protocol::kRequestSpans) != 0);
   rig.reply(1, alone[0].header.id, is_multi ? "*1\r\n+OK\r\n" : "+OK\r\n");
-  CHECK(told(rig.requests(1)) == std::vector{concat(kApart, " 1 later")});
+  CHECK(told(rig.requests(1)) == std::vector{concat(kApart, " 2 later")});
 }
 
 TEST_CASE("Router: a misplaced request does not wait for another client's transaction in its old slot",
@@ -172,6 +172,26 @@ TEST_CASE("Router: a misplaced request does not wait for another client's transa
   served.change({});
   served.misplace(before[1]);
   CHECK(told(rig.requests(1)) == std::vector{concat(kApart, " 1 a")});
+}
+
+TEST_CASE("Router: a request whose keys have parted does not wait for the transactions of its former slot",
+          "[rerouted-in-order][clients-wait-apart]") {
+  ServedByRules served(kBull);
+  Rig& rig = served.rig;
+  rig.request(rig.connect(), {"RENAME", kRuledKey, "elsewhere"});
+  REQUIRE(rig.requests(1).at(0).header.slot == kTogether);  // It gets no reply.
+  const bool is_multi = GENERATE(false, true);
+  if (is_multi) rig.request(served.client, {"MULTI"});
+  rig.request(served.client, {"RENAME", kRuledKey, kSecond});
+  if (is_multi) rig.request(served.client, {"EXEC"});
+  const Arrived together = rig.requests(1).at(0);
+  served.change({});
+  served.misplace(together);
+  rig.advance(5);
+  const auto again = rig.requests(1);
+  REQUIRE(again.size() == 1);
+  CHECK(again[0].header.slot == kApart);
+  CHECK((again[0].header.flags & protocol::kRequestSpans) != 0);
 }
 
 TEST_CASE("Router: a deferred write stays after an earlier request when the rules change there and back",
