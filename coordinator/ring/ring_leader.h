@@ -20,6 +20,7 @@
 #include "coordinator/ring/scaler.h"
 #include "coordinator/ring/seal_planner.h"
 #include "coordinator/ring/start_planner.h"
+#include "peer/silent_leader.h"
 
 namespace chainring::coordinator {
 
@@ -154,7 +155,8 @@ class RingLeader {
   SealPlanner seal_planner_{ring_, leases_, memory_.node_endings};
   LogBook log_book_{ring_, env_.now.mono};
   StartPlanner start_planner_{ring_, leases_, seal_planner_};
-  Mover mover_{ring_.members().last_id(), env_.now.mono + env_.micros(Setting::lease_ms)};
+  const Micros routers_follow_at_ = env_.now.mono + peer::kSilentHeartbeatsMax * env_.micros(Setting::heartbeat_ms);
+  Mover mover_{ring_.members().last_id(), ring_.ranges().empty() ? 0 : routers_follow_at_};
   Scaler scaler_{{.has_count_file = !env_.settings.text(Setting::node_count_file).empty(),
                   .has_initial_nodes = env_.settings.number(Setting::initial_nodes) != 0}};
   ChangeMeter change_meter_;

@@ -1,6 +1,7 @@
 #include "router/route/leader_link.h"
 
 #include "base/text.h"
+#include "peer/silent_leader.h"
 
 namespace chainring::router {
 
@@ -14,7 +15,7 @@ void LeaderLink::tick(Micros now) {
   log_outage(now);
   if (!links_.leader().open()) return heard(now);
   if (now >= subscribe_at_) subscribe(now);
-  if (now - heard_at_ <= kSilentHeartbeatsMax * heartbeat()) return;
+  if (now - heard_at_ <= peer::kSilentHeartbeatsMax * heartbeat()) return;
   log_.info("the leading coordinator does not respond; trying another one");
   heard_at_ = now;
   links_.suspect_leader(now);
@@ -52,7 +53,7 @@ Status LeaderLink::readiness(bool knows_other_routers, Micros now) const {
 // Without a leader, leases end, and then no node serves anything.
 void LeaderLink::log_outage(Micros now) {
   const Micros granted_at = links_.granted_at();
-  const bool grants = granted_at > 0 && now - granted_at <= kSilentHeartbeatsMax * heartbeat();
+  const bool grants = granted_at > 0 && now - granted_at <= peer::kSilentHeartbeatsMax * heartbeat();
   switch (outage_.update(grants, now)) {
     case Outage::Change::none:
       return;

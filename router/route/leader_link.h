@@ -62,9 +62,6 @@ class LeaderLink {
   [[nodiscard]] Micros next_tick() const { return links_.leader().open() ? subscribe_at_ : kNever; }
 
  private:
-  // After so many heartbeats without any answer from the leader, the next coordinator is tried.
-  static constexpr int64_t kSilentHeartbeatsMax = 5;
-
   [[nodiscard]] Micros heartbeat() const { return settings_.number(Setting::heartbeat_ms) * kMicrosPerMilli; }
   void log_outage(Micros now);
   void report_backup(protocol::BackupEvent& event, std::string_view failure, Now now);

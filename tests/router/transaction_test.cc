@@ -255,7 +255,7 @@ TEST_CASE("Router.transaction: what a client has sent behind a script that begin
 }
 
 TEST_CASE("Router.transaction: what a client has sent behind a script that may use any slot waits for it",
-          "[client-order]") {
+          "[client-order][transaction-order]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
   const ConnId client = rig.connect();

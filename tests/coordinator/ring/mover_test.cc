@@ -207,7 +207,7 @@ TEST_CASE("Mover.plan: what was learned for goals that were taken back counts no
 }
 
 TEST_CASE("Mover.plan: a new leader believes nothing that was learned for goals that were taken back before",
-          "[copy-stream]") {
+          "[copy-stream][one-barrier]") {
   MoverFixture f;
   f.add("n4");
   f.grant_all();

@@ -236,7 +236,7 @@ TEST_CASE("Expiry: a long MULTI over keys that keep expiring succeeds", "[transa
   CHECK_THAT(reply, Catch::StartsWith(concat('*', kKeys, "\r\n")));
 }
 
-TEST_CASE("Expiry: TRYAGAIN names expiry when that has stopped every attempt", "[abort-is-told]") {
+TEST_CASE("Expiry: TRYAGAIN names expiry when that has stopped every attempt", "[abort-is-told][transaction-time]") {
   Expiring one;
   // Each attempt finds two keys of its own, by the time of the attempt. Both expire before it gets to the second.
   constexpr Millis kTurn = 50;

@@ -297,7 +297,7 @@ TEST_CASE("Clients.next_tick: without a time-out and without a pause nothing wak
   CHECK(rig.clients.next_tick() == kNever);
 }
 
-TEST_CASE("Clients.hold: a held client is neither read nor executed until it is released") {
+TEST_CASE("Clients.hold: a held client is neither read nor executed until it is released", "[transaction-order]") {
   Rig rig;
   const ConnId conn = rig.connect();
   rig.backend.answer = [&](const ClientRequest& asked) {
