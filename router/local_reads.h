@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "router/route/links.h"
+#include "session/client/connections.h"
 #include "session/clients.h"
 #include "session/sender/dispatcher.h"
 #include "session/sender/local_node.h"

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "engine/keyspace/entry.h"
 #include "engine/script/host.h"
 #include "engine/script/library.h"
 #include "engine/script/sha1.h"

@@ -4,6 +4,7 @@
 #include <ranges>
 
 #include "base/text.h"
+#include "protocol/reply.h"
 #include "tests/sim/clients/container_calls.h"
 #include "tests/support/number.h"
 
