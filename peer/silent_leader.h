@@ -1,4 +1,4 @@
-// When a router gives up a leading coordinator that does not answer. The next leader allows for that time.
+// When a router times out on a leading coordinator that does not answer. The next leader allows for that time.
 #pragma once
 
 #include <cstdint>

@@ -56,14 +56,19 @@ TEST_CASE("Mover.plan: slots stay with the last log that counts", "[log-behind]"
   CHECK(f.slots_of(n2) > 0);
 }
 
-TEST_CASE("Mover.plan: only the first barrier of a node waits for the routers to connect", "[gap-closes]") {
-  MoverFixture f(1, 1);
+// Adds n2, which learns its first slots before any time has passed.
+void copy_to_second_node_at_once(MoverFixture& f) {
   f.add("n2");
   f.grant_all();
   REQUIRE(f.wish(ReshardVerb::add, "n2"));
   REQUIRE(f.step().target);
   REQUIRE(f.step().goals);
   f.learn_at_once();
+}
+
+TEST_CASE("Mover.plan: only the first barrier of a node waits for the routers to connect", "[gap-closes]") {
+  MoverFixture f(1, 1);
+  copy_to_second_node_at_once(f);
   CHECK_FALSE(f.step().intention);
   f.now += Mover::kPatience;
   REQUIRE(f.step().intention);
@@ -77,12 +82,7 @@ TEST_CASE("Mover.plan: a new node serves only when the routers have found the ne
   MoverFixture f(1, 1);
   const Micros routers_follow_at = f.now + 2 * Mover::kPatience;
   f.mover = Mover(f.ring.members().last_id(), routers_follow_at);
-  f.add("n2");
-  f.grant_all();
-  REQUIRE(f.wish(ReshardVerb::add, "n2"));
-  REQUIRE(f.step().target);
-  REQUIRE(f.step().goals);
-  f.learn_at_once();
+  copy_to_second_node_at_once(f);
   f.now = routers_follow_at;
   CHECK_FALSE(f.step().intention);
   f.now += Mover::kPatience;
