@@ -36,6 +36,7 @@ struct Peer {
   std::optional<uint32_t> ring_bounced;  // the same for RING commands
   uint64_t shared_revision = 0;          // that a node or router knows [shared-scripts, shared-settings]
   uint64_t users_revision = 0;           // that a router or coordinator has confirmed [shared-users]
+  uint64_t users_promised = 0;           // of the last change of users that got its OK while it was linked
   uint64_t users_sent = 0;               // the revision of the last list on this link
   std::vector<protocol::RunningFunction> functions;  // of a node, as its last heartbeat said
   bool has_requests = false;                         // it has sent a request or a wait on this link,

@@ -53,8 +53,9 @@ class LockHost {
   // Answers a wait by a new grant. `give_back` is an encoded protocol::LockGiveBack. Returns false if the client was
   // connected here and is gone.
   [[nodiscard]] virtual bool grant(const Origin& origin, std::string_view body, std::string_view give_back) = 0;
-  // Whether the process at the other end has missed several heartbeats [waiter-leaves].
-  [[nodiscard]] virtual bool is_silent(ConnId link) const = 0;
+  // Whether the process at the other end has missed several heartbeats [waiter-leaves], or a revocation that has got
+  // its OK [ok-means-everywhere]. It may then not have withdrawn a waiter that must get no lock.
+  [[nodiscard]] virtual bool is_out_of_touch(ConnId link) const = 0;
   // A message on a closed link is lost.
   virtual void send(ConnId link, protocol::FrameType type, std::string_view payload) = 0;
   // The link of the node that heads the slot; kNoConn when there is none.

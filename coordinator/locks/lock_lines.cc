@@ -76,7 +76,7 @@ std::vector<LeaderRequest> LockLines::take_all() {
 
 bool LockLines::is_passed_over(const Waiter& waiter) const {
   const ConnId link = waiter.request.origin.link;
-  return waiter.request.leaves || (link != kNoConn && context_.host.is_silent(link));
+  return waiter.request.leaves || (link != kNoConn && context_.host.is_out_of_touch(link));
 }
 
 // An owner does not queue for a name that it holds, because those before it wait for that very owner.

@@ -85,9 +85,11 @@ bool Replies::grant(const Origin& origin, std::string_view body, std::string_vie
   return true;
 }
 
-bool Replies::is_silent(ConnId link) const {
+// Frames that were delayed on their way can make a router look alive before it has heard of a revocation.
+bool Replies::is_out_of_touch(ConnId link) const {
   const Peer* const peer = peers_.find(link);
-  return peer == nullptr || env_.now.mono - peer->heard_at > kSilentHeartbeats * env_.micros(Setting::heartbeat_ms);
+  if (peer == nullptr || peer->users_revision < peer->users_promised) return true;
+  return env_.now.mono - peer->heard_at > kSilentHeartbeats * env_.micros(Setting::heartbeat_ms);
 }
 
 void Replies::log_broken(std::string_view description) { env_.log.warning(concat("the lock ", description)); }

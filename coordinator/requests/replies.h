@@ -39,7 +39,7 @@ class Replies final : public LockHost {
   void script_ran(const Origin& origin, protocol::ScriptRan ran) override;
   void hold_back(const Origin& origin) override;
   [[nodiscard]] bool grant(const Origin& origin, std::string_view body, std::string_view give_back) override;
-  [[nodiscard]] bool is_silent(ConnId link) const override;
+  [[nodiscard]] bool is_out_of_touch(ConnId link) const override;
   void send(ConnId link, FrameType type, std::string_view payload) override;
   [[nodiscard]] ConnId link_of_head(Slot slot) const override;
   void log_broken(std::string_view description) override;

@@ -140,8 +140,8 @@ void LongExecutions::after_slice(std::unique_ptr<ResumableExecution> run, bool e
     suspended_.push_back(std::move(run));
     if (suspended_.back()->was_suspended) return;
     // Thousands of scripts can arrive in one turn, before set_crowded() is called again.
-    const auto script_bytes_max = static_cast<uint64_t>(memory_.budget().transactions) / 4 * 3;
-    crowded_ = crowded_ || around_.database->script_bytes_in_use() > script_bytes_max;
+    const auto script_bytes_max = static_cast<uint64_t>(memory_.budget().transactions);
+    crowded_ = crowded_ || is_crowd(around_.database->script_bytes_in_use(), script_bytes_max);
     return count_buffers();
   }
   end(*run);

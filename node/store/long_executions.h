@@ -89,6 +89,8 @@ class LongExecutions {
   // While it is, no script or long transaction begins.
   [[nodiscard]] bool is_crowded() const { return crowded_; }
   void set_crowded(bool crowded);
+  // Whether scripts and transactions that take `used` of `most` bytes leave too little for another one to begin.
+  [[nodiscard]] static constexpr bool is_crowd(uint64_t used, uint64_t most) { return used > most / 4 * 3; }
 
  private:
   [[nodiscard]] std::unique_ptr<ResumableExecution> idle_run(std::vector<uint64_t>& key_hashes, bool member_read);

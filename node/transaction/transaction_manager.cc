@@ -105,7 +105,7 @@ void TransactionManager::work() {
 void TransactionManager::limit_memory() {
   const uint64_t most = transaction_bytes_max(view_.settings);
   const uint64_t used = memory_bytes();
-  store_.executions.set_crowded(used > most / 4 * 3);
+  store_.executions.set_crowded(LongExecutions::is_crowd(used, most));
   participant_.set_full(used > most);
   if (used <= most || participant_.frees_memory() || store_.executions.frees_memory()) return;
   std::vector<MemoryHolder> holders;

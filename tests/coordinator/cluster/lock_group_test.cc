@@ -65,6 +65,9 @@ class FrameClient final : public Process {
   }
   void leave(uint64_t id) { link_.send(protocol::FrameType::lock_leave, protocol::LockLeave{id}, {}); }
   void give_back() { link_.send(protocol::FrameType::lock_give_back, last_grant_, {}); }
+  void confirm_users(uint64_t revision) {
+    link_.send(protocol::FrameType::users_query, protocol::UsersQuery{.revision = revision}, {});
+  }
   // As a router that has the table of this version.
   void subscribe(TableVersion has) {
     protocol::Subscribe said;
@@ -623,6 +626,21 @@ TEST_CASE("Coordinator: a router's waiters leave, are passed over while it is si
   REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(stays).starts_with("0 *2\r\n"); }));
   link.give_back();
   REQUIRE(group.within(kMicrosPerSecond, [&] { return group.ask("EXISTS lock:a") == ":0\r\n"; }));
+}
+
+TEST_CASE("Coordinator: after the OK to a revocation, waiters get no lock until their router has confirmed it",
+          "[ok-means-everywhere]") {
+  Locking group;
+  group.ask("SET lock:a me");
+  FrameClient& link = group.link_to_leader();
+  const uint64_t waiter = link.wait("LOCK ACQUIRE lock:a waiter TTL 60000 WAIT 60000");
+  REQUIRE(group.has_waiters("lock:a", 1));
+  REQUIRE(group.client_of_leader().ask(group.world, "ACL SETUSER default resetchannels") == "+OK\r\n");
+  link.subscribe(0);  // a frame that was delayed on its way
+  REQUIRE(group.ask("DEL lock:a") == ":1\r\n");
+  CHECK(group.ask("EXISTS lock:a") == ":0\r\n");
+  link.confirm_users(group.leader()->state().users_revision());
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(waiter).starts_with("0 *2\r\n"); }));
 }
 
 TEST_CASE("Coordinator: LOCK INFO names the client behind a router, and LOCK BREAK is logged") {

@@ -107,7 +107,7 @@ struct LockFixture : LockHost {
   void hold_back(const Origin& origin) override { held_back.insert(origin.request); }
   void outcome_unknown(const Origin& origin) override { note_answer(origin, "unknown"); }
   bool grant(const Origin& origin, std::string_view body, std::string_view give_back) override;
-  bool is_silent(ConnId of) const override { return silent.contains(of); }
+  bool is_out_of_touch(ConnId of) const override { return silent.contains(of); }
   void send(ConnId, protocol::FrameType, std::string_view) override;  // only invalidations are expected
   ConnId link_of_head(Slot) const override { return kNoConn; }
   void log_broken(std::string_view description) override { broken.emplace_back(description); }

@@ -130,7 +130,10 @@ void Rollouts::note_complete_members(HostId coordinator) {
   const std::pair<TableVersion, uint64_t> versions(ring.version(), ring.target_revision());
   if (!hosts_.coordinator(coordinator)->leads() || std::exchange(noted_for_, versions) == versions) return;
   // A careless rollout may stop the last copy of a slot, and messages are only in memory [gap-closes].
-  if (!ring.table().seals.empty()) cluster_.notebook_.subscribers_stay = false;
+  // Without a leader at that time, the slot gets its seal only after the routers have heard that its members are gone.
+  const auto has_exited = [&](const protocol::TableRange& range) { return ring.members().all_gone(range.chain); };
+  if (!ring.table().seals.empty() || std::ranges::any_of(ring.ranges(), has_exited))
+    cluster_.notebook_.subscribers_stay = false;
   if (ring.ranges().empty() || ring.target_revision() != ring.placement_revision()) return;
   std::map<MemberId, bool> has_all;
   coordinator::for_each_part(ring.ranges(), ring.target(),
