@@ -281,7 +281,7 @@ void Requests::forward(const session::ClientRequest& request, Place place, std::
   if (is_publishing_script) rank = is_slot(place) ? session::Rank::publishing_script : session::Rank::publishing_lock;
   // It need not wait for the writes to its own slot [messages-in-line].
   if (rank == session::Rank::message && table_.placement().is_unsharded()) rank = session::Rank::publishing_script;
-  const std::string_view key = command.first_key == 1 ? request.args[1] : std::string_view();
+  const std::string_view key = Dispatcher::Submission::key_of(command, request.args);
   const Recipient to{request.ticket};
   const uint64_t client = request.names_client ? request.ticket.client : 0;
   dispatcher_.submit({place, request.db, flags, bytes, to, deadline, request.alone, client, rank, key}, now_.mono);

@@ -146,6 +146,7 @@ void Requests::send_again(Dispatcher::Submission request) {
   std::string first_key_only;
   if (plan_.kind == Plan::Kind::one_place) {
     request.place = plan_.place;
+    request.key = Dispatcher::Submission::key_of(command, parser_.args());  // [link-window]
     request.bytes = eval_texts_.with_text(request_again(request, command), request.place);
   } else if (command.id == protocol::CommandId::watch) {
     // One mark cannot cover these keys. Its EXEC returns null, as after any WATCH under the older rules.

@@ -14,6 +14,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -57,6 +58,11 @@ class Dispatcher {
     // Of a request that begins again: Outstanding::user, which outlasts its client. Not owned.
     const protocol::UserRef* user = nullptr;
 
+    // What `key` is for a command.
+    [[nodiscard]] static std::string_view key_of(const protocol::CommandSpec& command,
+                                                 std::span<const std::string_view> args) {
+      return command.first_key == 1 ? args[1] : std::string_view();
+    }
     [[nodiscard]] RawRequest raw() const { return {bytes, (flags & protocol::kRequestTransaction) != 0}; }
     [[nodiscard]] RequestDigest digest() const { return raw().digest(); }  // for an Activity
   };

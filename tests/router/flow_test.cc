@@ -81,6 +81,22 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: a small request passes many readers of one
   CHECK(held.empty());
 }
 
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: a small write that moves to the only slot passes scripts", "[link-window]") {
+  request(connect(), {"SET", test::key_in(1), "v"});
+  const uint64_t first_try = requests(1).at(0).header.id;
+  protocol::TableMessage unsharded = table({1, 2});
+  unsharded.rules = {std::string(protocol::kUnshardedRule)};
+  publish(unsharded);
+  for (int script = 0; script < 20; ++script) request(connect(), {"EVAL", "x", "1", "page"});
+  reply(1, first_try, {}, 1, protocol::ReplyStatus::misplaced);
+  const auto asked = requests(1);
+  REQUIRE(asked.size() == 21);
+  stay_busy(1, 100);
+  reply(1, asked[0].header.id, page);
+  CHECK(held.contains(asked[19].header.id));
+  CHECK_FALSE(held.contains(asked.back().header.id));
+}
+
 TEST_CASE_METHOD(FlowRig, "ReplyFlow: links are not read while replies fill the budget", "[work-needs-room]") {
   std::map<ConnId, size_t> received;
   for (Slot slot = 0; slot < 20; ++slot) received[get(slot, 1)] = 0;

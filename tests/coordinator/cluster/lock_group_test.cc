@@ -635,10 +635,11 @@ TEST_CASE("Coordinator: after the OK to a revocation, waiters get no lock until 
   FrameClient& link = group.link_to_leader();
   const uint64_t waiter = link.wait("LOCK ACQUIRE lock:a waiter TTL 60000 WAIT 60000");
   REQUIRE(group.has_waiters("lock:a", 1));
-  REQUIRE(group.client_of_leader().ask(group.world, "ACL SETUSER default resetchannels") == "+OK\r\n");
+  DirectClient& admin = group.client_of_leader();
+  REQUIRE(admin.ask(group.world, "ACL SETUSER default resetchannels") == "+OK\r\n");
   link.subscribe(0);  // a frame that was delayed on its way
-  REQUIRE(group.ask("DEL lock:a") == ":1\r\n");
-  CHECK(group.ask("EXISTS lock:a") == ":0\r\n");
+  REQUIRE(admin.ask(group.world, "DEL lock:a") == ":1\r\n");
+  CHECK(admin.ask(group.world, "EXISTS lock:a") == ":0\r\n");
   link.confirm_users(group.leader()->state().users_revision());
   REQUIRE(group.within(kMicrosPerSecond, [&] { return link.reply(waiter).starts_with("0 *2\r\n"); }));
 }
