@@ -16,7 +16,8 @@ void Propagation::tick() {
     one.due_at = known_at(one);
     if (one.due_at > env_.now.mono) return false;
     for (const auto& [conn, peer] : peers_.all()) {
-      if (peer.relies_on_queries()) peers_.find(conn)->users_promised = std::max(peer.users_promised, one.users_revision);
+      if (peer.relies_on_queries())
+        peers_.find(conn)->users_promised = std::max(peer.users_promised, one.users_revision);
     }
     replies_.done(one.origin, one.reply);
     return true;

@@ -45,12 +45,11 @@ void ReplyFlow::tick(Micros now, Micros rerouted_at) {
 
 [[gnu::noinline]] void ReplyFlow::note_long_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at,
                                                   Micros now) {
-  const auto budget = static_cast<size_t>(clients_.env().settings.memory_budget().clients);
   const bool is_crowded =
-      now - sent_at >= 2 * kCrowdedQueue || room_.is_half_full() || lane.unanswered() * bytes > budget / 2;
+      now - sent_at >= 2 * kCrowdedQueue || room_.is_half_full() || lane.unanswered() * bytes > budget_bytes() / 2;
   if (!is_crowded || lane.member() == kNoMember) return;
   heavy_places_.insert(place);
-  fitting_replies_ = budget / 4 / bytes;
+  long_reply_bytes_ = bytes;
   std::deque<Micros>& replied_at = crowded_[lane.member()];
   replied_at.push_back(now);
   while (replied_at.front() < now - kCrowdedQueue) replied_at.pop_front();
@@ -59,7 +58,8 @@ void ReplyFlow::tick(Micros now, Micros rerouted_at) {
 
 void ReplyFlow::review(Micros now) {
   std::erase_if(crowded_, [now](const auto& link) { return link.second.back() < now - kCrowdLasts; });
-  if (!std::exchange(waits_for_memory_, false) && crowded_.empty()) heavy_places_.clear();
+  if (!waits_for_memory_ && !expects_early_replies_ && crowded_.empty()) heavy_places_.clear();
+  waits_for_memory_ = expects_early_replies_ = false;
   const auto is_gone = [this](session::ClientId id) {
     const session::Client* const client = connections_.find_alive(id);
     return id != 0 && (client == nullptr || client->state.broken);
@@ -85,8 +85,11 @@ void ReplyFlow::review(Micros now) {
 ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now) {
   Wishes wishes{{}, lane.forgotten()};  // such as reads that have moved to another copy
   LinkReview link;
-  if (const auto crowded = crowded_.find(lane.member()); crowded != crowded_.end())
-    link.heavy_max = kCrowdedRequestsMin + std::min(crowded->second.size(), fitting_replies_ / crowded_.size());
+  if (const auto crowded = crowded_.find(lane.member()); crowded != crowded_.end()) {
+    const size_t fitting_replies = budget_bytes() / 4 / long_reply_bytes_ / crowded_.size();
+    link.heavy_max = kCrowdedRequestsMin + std::min(crowded->second.size(), fitting_replies);
+  }
+  if (budget().is_strict) link.early_bytes_max = budget_bytes() / 2 / links_.open_node_lanes().size();
   if (room_.is_half_full()) link.heavy_max = 0;
   const std::vector<InFlight*> in_flight = lane.in_flight();
   if (!in_flight.empty()) link.last_id = in_flight.back()->id;
@@ -120,7 +123,8 @@ bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFli
   const bool is_overdue =
       request != nullptr && request->passes_others && request->is_write() && link.last_id - item.id > kPassedByMax;
   const uint64_t position = ticket_of(item).position;
-  const bool would_be_early = weighs && room_.is_out_of_order() && !client.replies.is_first(position);
+  const bool would_be_early =
+      weighs && !client.replies.is_first(position) && lacks_room_if_early(link, client, request);
   if (!is_parked && !is_overdue && (would_be_early || exceeds_window(client, position, now))) return true;
   if (is_parked && would_be_early && !is_awaited(link, request->place)) return true;
   if ((request != nullptr && takes_many_along(link, *request, weighs)) ||
@@ -128,6 +132,16 @@ bool ReplyFlow::must_hold(LinkReview& link, session::Client& client, const InFli
     return waits_for_memory_ = true;
   // [link-window]. Other clients may wait for any request of a parked slot, so those count apart [oldest-passes].
   return weighs && ++(is_parked ? link.parked : link.heavy) > link.heavy_max;
+}
+
+// [oldest-passes]. A node may run a write long before its reply arrives, and that reply cannot be dropped. So it is
+// counted beforehand. REQUIRES: the request is heavy, and is not the first of its client.
+bool ReplyFlow::lacks_room_if_early(LinkReview& link, const session::Client& client, const Outstanding* request) {
+  const size_t usual = client.window.reply_bytes();
+  if (request != nullptr && request->is_write())
+    link.early_bytes += usual > session::Window::kLightBytesMax ? usual : long_reply_bytes_;
+  if (link.early_bytes > link.early_bytes_max) return expects_early_replies_ = true;
+  return room_.is_out_of_order();
 }
 
 // Nodes bounce writes while they wait for receipts. If those all ran afterwards, their early replies would have no

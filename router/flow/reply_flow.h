@@ -66,15 +66,20 @@ class ReplyFlow {
     size_t heavy_max = SIZE_MAX;
     uint64_t last_id = 0;  // of all that are in flight
     size_t heavy = 0;
-    size_t parked = 0;  // heavy requests of parked slots
+    size_t parked = 0;       // heavy requests of parked slots
+    size_t early_bytes = 0;  // that are expected in the replies to heavy writes that are not their clients' first
+    size_t early_bytes_max = SIZE_MAX;
     std::map<Place, HeldInSlot> held_in_order;
     std::map<Place, bool> awaited;  // see Dispatcher::is_awaited()
   };
 
   void note_long_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now);
+  [[nodiscard]] const MemoryBudget& budget() const { return clients_.env().settings.memory_budget(); }
+  [[nodiscard]] size_t budget_bytes() const { return static_cast<size_t>(budget().clients); }
   void review(Micros now);
   [[nodiscard]] Wishes wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now);
   [[nodiscard]] bool must_hold(LinkReview& link, session::Client& client, const InFlight& item, Micros now);
+  [[nodiscard]] bool lacks_room_if_early(LinkReview& link, const session::Client& client, const Outstanding* request);
   [[nodiscard]] bool exceeds_window(session::Client& client, uint64_t position, Micros now) const;
   [[nodiscard]] bool is_awaited(LinkReview& link, Place place) const;
   [[nodiscard]] bool takes_many_along(const LinkReview& link, const Outstanding& request, bool weighs) const;
@@ -89,9 +94,10 @@ class ReplyFlow {
   std::map<MemberId, std::vector<uint64_t>> abandoned_;  // as the nodes have been told
   // The links on which long replies queue up, with the times of the last ones, of which there is at least one.
   std::map<MemberId, std::deque<Micros>> crowded_;
-  size_t fitting_replies_ = 0;          // like the last long one, in a quarter of the budget
+  size_t long_reply_bytes_ = 0;         // of the last one on a crowded link
   std::set<Place> heavy_places_;        // that have had long replies meanwhile
   bool waits_for_memory_ = false;       // some request was held for that in the last review
+  bool expects_early_replies_ = false;  // the last review has found more of them than fit
   std::set<session::ClientId> slowed_;  // nodes hold requests of these clients, so they must send no later ones
   bool is_flooded_ = false;
   Micros review_at_ = 0;  // at the earliest

@@ -122,6 +122,20 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: early replies neither stop the links nor e
   CHECK(requests(2).size() > 10);  // they are asked again
 }
 
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: writes are held before their early replies fill the budget", "[oldest-passes]") {
+  for (Slot slot = 0; slot < 20; ++slot) {
+    const ConnId client = get(4 * slot, 4);
+    request(client, {"GETDEL", test::key_in(16000 + slot)});
+  }
+  const auto writes = requests(2);
+  stay_busy(2, 100);
+  reply(2, writes.front().header.id, page);
+  stay_busy(2, 1000);  // the link no longer counts as crowded
+  const auto is_held = [&](const test::Arrived& write) { return held.contains(write.header.id); };
+  // The link's share of half of the budget has room for two more replies.
+  CHECK(std::ranges::count_if(writes, is_held) == std::ssize(writes) - 3);
+}
+
 TEST_CASE_METHOD(FlowRig, "ReplyFlow: a bounced write is held while its reply would be early", "[oldest-passes]") {
   std::vector<ConnId> clients;
   for (Slot slot = 0; slot < 6; ++slot) {
