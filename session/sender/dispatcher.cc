@@ -571,8 +571,14 @@ void Dispatcher::tick(Micros now) {
     for (const auto& [to, error] : std::exchange(refused_, {})) receiver_.answered(to, Ending::replied, error);
   }
   while (pool_.next_deadline() <= now) {
-    receiver_.timed_out(pool_.begin()->place);
-    give_up(*pool_.begin(), now);
+    Outstanding& late = *pool_.begin();
+    if (late.held) {
+      // It has its answer, and the request before it has been given more time.
+      pool_.extend(late, SlotQueue::own_before(late)->deadline);
+      continue;
+    }
+    receiver_.timed_out(late.place);
+    give_up(late, now);
   }
   if (order_.has_changes()) release_deferred(now);
   if (next_retry_ > now) return;

@@ -45,7 +45,6 @@ void Dispatcher::on_silent(Lane& lane, Micros now) {
   }
 }
 
-// The requests keep their order, so a held answer still times out after what it waits for.
 void Dispatcher::extend(const std::function<bool(Ticket)>& waits, Micros deadline) {
   std::vector<Outstanding*> waiting;
   for (Outstanding& request : pool_) {

@@ -662,6 +662,17 @@ TEST_CASE("Router reads: a held answer is given when the earlier request is give
   CHECK(rig.read(held.client) == concat(test::kDown, "$3\r\nold\r\n"));
 }
 
+TEST_CASE("Router reads: a held answer waits for as long as the earlier request is in line") {
+  HeldRead held({.settings = {{Setting::read_from, "head"}}});
+  Rig& rig = held.rig;
+  rig.advance(2'000);
+  rig.reply(kHead, held.first.id(), {}, 1, protocol::ReplyStatus::in_line);
+  rig.advance(2'000);
+  CHECK(rig.read(held.client).empty());
+  rig.reply(kHead, held.first.id(), "$5\r\nfirst\r\n");
+  CHECK(rig.read(held.client) == "$5\r\nfirst\r\n$3\r\nold\r\n");
+}
+
 TEST_CASE("Router reads: of more answers than may be held, the rest is asked for again") {
   Chain chain;
   Rig& rig = chain.rig;
