@@ -76,7 +76,9 @@ void PowerCuts::add_clients(bool may_move_ledgers) {
     ledger_clients_.push_back(
         world_.add_host(concat("ledger", i), static_cast<uint16_t>(kLedgerPorts + i), factory, 0));
   }
-  if (random_.percent(30) || (cluster_.notebook_.keys_move && !may_move_ledgers)) {
+  // The ledgers hardly read, and a few seeds with routers inside have to show local reads.
+  const bool needs_readers = cluster_.plan_.router_inside && cluster_.plan_.seed % 2 == 1;
+  if (random_.percent(30) || needs_readers || (cluster_.notebook_.keys_move && !may_move_ledgers)) {
     for (const auto* kind :
          {&hosts_.clients(), &hosts_.spanning_clients(), &hosts_.expiry_clients(), &hosts_.queue_clients()})
       other_clients_.insert(other_clients_.end(), kind->begin(), kind->end());
