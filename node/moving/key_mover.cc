@@ -10,7 +10,7 @@ constexpr Micros kRestAfterFailedFetch = 5 * kMicrosPerMilli;
 }  // namespace
 
 bool Sweep::add(Slot previous_slot, std::string_view key, uint64_t value_bytes) {
-  if (!keys.empty() && std::max(bytes, value_bytes) >= kFullBytes) return false;
+  if (!keys.empty() && std::max(bytes, value_bytes) >= full_bytes) return false;
   home = previous_slot;
   keys.emplace_back(key);
   bytes += value_bytes;

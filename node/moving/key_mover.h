@@ -5,6 +5,7 @@
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: the constants below.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -17,7 +18,7 @@
 namespace chainring::node {
 
 // The keys of one sweep. A request takes dozens of turns during a move, and waits behind the sweeps in each. So a sweep
-// is short. Only its last key exceeds kFullBytes, and a key of that size goes alone.
+// is short. Only its last key exceeds `full_bytes`, and a key of that size goes alone.
 struct Sweep {
   static constexpr size_t kFullKeys = 256;
   static constexpr uint64_t kFullBytes = uint64_t{256} << 10;
@@ -25,10 +26,15 @@ struct Sweep {
   std::vector<std::string> keys = {};
   uint64_t bytes = 0;
   Slot home = 0;
+  uint64_t full_bytes = kFullBytes;
 
+  // A full cache evicts keys for the values in flight, so these take only a small part of it. 0 means no limit.
+  [[nodiscard]] static Sweep for_maxmemory(uint64_t maxmemory) {
+    return {.full_bytes = maxmemory == 0 ? kFullBytes : std::clamp<uint64_t>(maxmemory / 64, 1, kFullBytes)};
+  }
   // Returns false if there is no room for the key.
   bool add(Slot previous_slot, std::string_view key, uint64_t value_bytes);
-  [[nodiscard]] bool is_full() const { return keys.size() >= kFullKeys || bytes >= kFullBytes; }
+  [[nodiscard]] bool is_full() const { return keys.size() >= kFullKeys || bytes >= full_bytes; }
 };
 
 class KeyMover final : private ReplyReceiver {

@@ -23,7 +23,7 @@ const engine::Entry* find_by_hash(const engine::KeyStore& keys, const engine::Ke
 }  // namespace
 
 Sweep SweepQueue::take(Store& store) {
-  Sweep sweep;
+  Sweep sweep = Sweep::for_maxmemory(store.memory.max());
   std::set<Slot> slots;
   size_t loaded = 0;
   for (size_t taken = 0; size_ > 0 && taken < Sweep::kFullKeys && !sweep.is_full() && slots.size() < kSlotsOfSweepMax;

@@ -1,4 +1,5 @@
 // What a move of keys costs, and who has to wait for it (docs/design/moving-keys.md).
+#include "node/moving/key_mover.h"
 #include "tests/sim/move_scene.h"
 
 #include <catch2/catch.hpp>
@@ -157,6 +158,17 @@ TEST_CASE("Move: a key that is fetched beside a SWAPDB is in the other database 
   for (int i = 0; i < MoveScene::kJobs; ++i) exists.push_back(concat("app:", i));
   for (size_t i = 1; !swap.reply() && i < exists.size(); ++i) scene.ask(0, {{"SELECT", "2"}, {"GET", exists[i]}});
   CHECK(scene.ask(0, {{"SELECT", "1"}, exists}).value().integer == MoveScene::kJobs);
+}
+
+TEST_CASE("Move: a sweep takes only a small part of a small node", "[sweeps-by-slot]") {
+  const auto keys_in_sweep = [](uint64_t maxmemory) {
+    node::Sweep sweep = node::Sweep::for_maxmemory(maxmemory);
+    while (!sweep.is_full()) REQUIRE(sweep.add(0, "key", 2048));
+    return sweep.keys.size();
+  };
+  CHECK(keys_in_sweep(4 << 20) == 32);
+  CHECK(keys_in_sweep(256 << 20) == 128);
+  CHECK(keys_in_sweep(0) == 128);
 }
 
 TEST_CASE("Move: the keys for one new slot share its records", "[sweeps-by-slot]") {
