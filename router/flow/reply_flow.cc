@@ -65,6 +65,7 @@ void ReplyFlow::review(Micros now) {
     return id != 0 && (client == nullptr || client->state.broken);
   };
   dispatcher_.drop_unsent_reads(is_gone, now);
+  dispatcher_.give_next_answers();
   connections_.forget_surprise();
   std::set<session::ClientId> slowed;
   std::map<MemberId, std::vector<uint64_t>> abandoned;

@@ -167,6 +167,10 @@ class Dispatcher {
   void extend(const std::function<bool(Ticket)>& waits, Micros deadline);
   // Ends the parked reads of clients that have left [abandoned-reads].
   void drop_unsent_reads(const std::function<bool(ClientId)>& is_gone, Micros now);
+  // Gives the held answers that have become the next ones of their clients [oldest-passes]. Requests that were routed
+  // again may stand in another order than they were sent in. An answer can therefore be held for a later request, which
+  // a node may in turn hold back until the client has that answer.
+  void give_next_answers();
   // The link of `lane` broke: `request` was in flight on it and will not be answered.
   void on_lost(Outstanding& request, const Lane& lane, Micros now);
   // The link of `lane` broke, and on_lost() was called for what was in flight on it.

@@ -69,6 +69,18 @@ void Dispatcher::drop_unsent_reads(const std::function<bool(ClientId)>& is_gone,
   }
 }
 
+void Dispatcher::give_next_answers() {
+  if (held_bytes_ == 0) return;
+  std::vector<Outstanding*> reads;
+  for (Outstanding& request : pool_) {
+    if (request.held) reads.push_back(&request);
+  }
+  std::ranges::sort(reads, {}, [](const Outstanding* read) { return read->to.ticket.position; });
+  for (Outstanding* const read : reads) {
+    if (read->held && receiver_.is_next(read->to)) answer_held(queues_[read->place], read);
+  }
+}
+
 void Dispatcher::on_lost(Outstanding& request, const Lane& lane, Micros now) {
   const Activity activity(request);
   SlotQueue& queue = queues_[request.place];

@@ -97,6 +97,24 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: a small write that moves to the only slot 
   CHECK_FALSE(held.contains(asked.back().header.id));
 }
 
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: an answer does not wait for a later read that was routed again before it",
+                 "[oldest-passes]") {
+  const ConnId client = get(1, 3);
+  const auto first_tries = requests(1);
+  protocol::TableMessage unsharded = table({1, 2});
+  unsharded.rules = {std::string(protocol::kUnshardedRule)};
+  publish(unsharded);
+  reply(1, first_tries[2].header.id, {}, 1, protocol::ReplyStatus::misplaced);
+  reply(1, first_tries[1].header.id, {}, 1, protocol::ReplyStatus::misplaced);
+  const auto again = requests(1);
+  REQUIRE(again.size() == 2);
+  reply(1, again[1].header.id, "$6\r\nsecond\r\n");
+  stay_busy(1, 100);
+  reply(1, first_tries[0].header.id, page);
+  advance(20);
+  CHECK(read(client).substr(page.size()) == "$6\r\nsecond\r\n");
+}
+
 TEST_CASE_METHOD(FlowRig, "ReplyFlow: links are not read while replies fill the budget", "[work-needs-room]") {
   std::map<ConnId, size_t> received;
   for (Slot slot = 0; slot < 20; ++slot) received[get(slot, 1)] = 0;
