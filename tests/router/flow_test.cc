@@ -18,6 +18,11 @@ struct FlowRig : test::Rig {
     for (Slot slot = first; slot < first + count; ++slot) request(client, {"GET", test::key_in(slot)});
     return client;
   }
+  void switch_sharding_off() {
+    protocol::TableMessage unsharded = table({1, 2});
+    unsharded.rules = {std::string(protocol::kUnshardedRule)};
+    publish(unsharded);
+  }
   void stay_busy(MemberId member, Millis duration) {
     std::string frame;
     protocol::append_frame(frame, {protocol::FrameType::busy, kWireVersion}, protocol::Ping{}, {});
@@ -84,9 +89,7 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: a small request passes many readers of one
 TEST_CASE_METHOD(FlowRig, "ReplyFlow: a small write that moves to the only slot passes scripts", "[link-window]") {
   request(connect(), {"SET", test::key_in(1), "v"});
   const uint64_t first_try = requests(1).at(0).header.id;
-  protocol::TableMessage unsharded = table({1, 2});
-  unsharded.rules = {std::string(protocol::kUnshardedRule)};
-  publish(unsharded);
+  switch_sharding_off();
   for (int script = 0; script < 20; ++script) request(connect(), {"EVAL", "x", "1", "page"});
   reply(1, first_try, {}, 1, protocol::ReplyStatus::misplaced);
   const auto asked = requests(1);
@@ -101,9 +104,7 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: an answer does not wait for a later read t
                  "[oldest-passes]") {
   const ConnId client = get(1, 3);
   const auto first_tries = requests(1);
-  protocol::TableMessage unsharded = table({1, 2});
-  unsharded.rules = {std::string(protocol::kUnshardedRule)};
-  publish(unsharded);
+  switch_sharding_off();
   reply(1, first_tries[2].header.id, {}, 1, protocol::ReplyStatus::misplaced);
   reply(1, first_tries[1].header.id, {}, 1, protocol::ReplyStatus::misplaced);
   const auto again = requests(1);
