@@ -148,9 +148,8 @@ void CoordinatorLink::redirect(const Address& leader, Micros now, bool heard) {
     const bool can_carry = heard && avoided_.silent && link_.up() && !link_.is_relayed();
     return can_carry ? dial(leader, now, Address(link_.address())) : leader_unknown(now);
   }
-  const auto position = std::find(coordinators_.begin(), coordinators_.end(), leader);
-  if (position != coordinators_.end()) current_ = static_cast<size_t>(position - coordinators_.begin());
-  dial(leader, now);
+  named_.heard_by = heard ? link_.address() : Address();
+  dial_out_of_turn(leader, now);
 }
 
 // The present coordinator learns of the next leader as soon as any other process, so the link stays for a while.
@@ -171,7 +170,10 @@ void CoordinatorLink::lost(Micros now) {
     named_.handshake_within = link_.handshake_within();
   refusals_ = link_.timed_out() ? 0 : refusals_ + 1;
   avoid(now, link_.timed_out(), link_.failed_relayed());
-  dial_next(now);
+  // The follower that hears the leader can relay the link. Any other one may be cut off too.
+  const Address relay = std::exchange(named_.heard_by, {});
+  const bool leader_is_silent = link_.timed_out() && link_.address() == named_.address;
+  leader_is_silent && !relay.host.empty() ? dial_out_of_turn(relay, now) : dial_next(now);
 }
 
 void CoordinatorLink::avoid(Micros now, bool silent, bool round) {
@@ -191,6 +193,12 @@ void CoordinatorLink::dial_next(Micros now) {
   const bool skips = known > 2 && avoids(coordinators_[current_], now) && !std::exchange(avoided_.skipped, true);
   if (skips) current_ = (current_ + 1) % known;
   dial(coordinators_[current_], now);
+}
+
+void CoordinatorLink::dial_out_of_turn(const Address& address, Micros now) {
+  const auto position = std::find(coordinators_.begin(), coordinators_.end(), address);
+  if (position != coordinators_.end()) current_ = static_cast<size_t>(position - coordinators_.begin());
+  dial(address, now);
 }
 
 void CoordinatorLink::dial(const Address& address, Micros now, const Address& via) {

@@ -55,6 +55,7 @@ class CoordinatorLink {
  private:
   void lost(Micros now);
   void dial_next(Micros now);
+  void dial_out_of_turn(const Address& address, Micros now);
   void dial(const Address& address, Micros now, const Address& via = {});
   void leader_unknown(Micros now);
   void avoid(Micros now, bool silent, bool round);
@@ -86,6 +87,7 @@ class CoordinatorLink {
   struct Named {
     Address address;
     Micros handshake_within = 0;
+    Address heard_by = {};  // the coordinator that has named it, if that one hears it
   } named_;
   // The coordinator that failed last. Followers go on naming a dead leader until they have elected another.
   struct Avoided {

@@ -235,6 +235,19 @@ TEST_CASE("CoordinatorLink: a leader that says nothing is reached through a foll
   }
 }
 
+TEST_CASE("CoordinatorLink: a silent leader is reached through the only follower that answers", "[gray-failure]") {
+  Group group(GENERATE(range(1, 4)));
+  group.leader = group.named = kFirst;
+  group.heard = true;
+  group.run(20 * kMicrosPerMilli);
+  REQUIRE(group.leads());
+  group.silent = {kFirst, kSecond};  // the second is dialled after the first
+  group.link.suspect(group.now);
+  group.run(900 * kMicrosPerMilli);  // one handshake with each of the two times out
+  CHECK(group.leads());
+  CHECK(group.link.link().is_relayed());
+}
+
 TEST_CASE("CoordinatorLink: no way round to a leader that hung up, or that its followers do not hear") {
   Group group;
   group.leader = group.named = kFirst;

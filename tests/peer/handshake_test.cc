@@ -8,6 +8,7 @@
 #include "peer/secret.h"
 #include "protocol/resp.h"
 #include "protocol/wire/frame.h"
+#include "protocol/wire/messages.h"
 #include "tests/peer/fake_handshake.h"
 
 #include <catch2/catch.hpp>
