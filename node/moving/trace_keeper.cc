@@ -115,6 +115,7 @@ void TraceKeeper::work(MovedKeysCheck::Marks marks) {
 }
 
 void TraceKeeper::continue_pass() {
+  if (sweep_.keys.empty()) sweep_ = Sweep::for_maxmemory(store_.memory.max());
   for (size_t visited = 0; visited < kTracesPerTurnMax && pass_.slot < kSlotCount && !sweep_.is_full();) {
     visited += visit_some(kTracesPerTurnMax - visited);
     if (pass_.position != engine::kEndPosition) continue;
