@@ -282,7 +282,7 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
       requests_.on_slots_request(conn, item.bytes, item.is_abandoned);
     } else {
       for (const auto& request : requests_.parse_batch(item.bytes))
-        requests_.submit(peer.sender, request, item.is_abandoned);
+        requests_.submit(peer.sender, request, item.is_abandoned, item.was_held);
     }
     peer.share.add_request(item.bytes.size());
     peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);

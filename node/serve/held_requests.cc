@@ -55,6 +55,7 @@ bool HeldRequests::takes(Item item, std::string_view bytes) {
   if (waits) {
     by_client_.emplace(item.slot, item.client, id);
     item.bytes = bytes;
+    item.was_held = is_named;
     bytes_ += sizeof(Item) + bytes.size();
     if (!is_held) mark_released(id, item.slot);
     if (is_held && item.is_ordered) ordered_.emplace(item.slot, id);

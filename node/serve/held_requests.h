@@ -32,6 +32,7 @@ class HeldRequests {
     bool passes_others = false;
     bool has_number = false;
     bool is_abandoned = false;
+    bool was_held = false;  // false: it has only waited behind others
     std::string bytes = {};
   };
 

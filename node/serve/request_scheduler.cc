@@ -328,7 +328,7 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
     if (!name.empty()) return wait_for_script(request, std::move(name));
   }
   if (spans) {
-    leader_.begin(request, request.payload, request.flags);
+    leader_.begin(request, request.payload, request.flags, Purpose::request, request.was_held);
     return request.source->after_try(request, true);
   }
   const auto writes = [this](const auto& queued) { return may_change_keys(*queued.spec, queued.args); };

@@ -48,6 +48,7 @@ struct Request : Execution {
   uint16_t flags = 0;                          // of protocol::RequestFlag
   bool slot_is_fixed = false;                  // a direct client's: the slot does not follow from its arguments
   bool is_abandoned = false;                   // nobody waits for its reply [abandoned-reads]
+  bool was_held = false;                       // its router expects a long reply [late-window]
   bool is_probe = false;                       // its router sends nothing more for the slot until it hears of it
 
   [[nodiscard]] bool has(protocol::RequestFlag flag) const { return (flags & flag) != 0; }
@@ -119,9 +120,10 @@ class RequestSource : public ReplyReceiver {
   virtual void send_back(const Request& request, protocol::ReplyStatus status) = 0;
   // The request is not executed, and its client gets this error.
   virtual void refuse(const Request& request, std::string_view why) = 0;
-  // The first parked request of a queue waits for a key to move, which can take seconds. Returns false if it has to be
-  // sent back, because its sender waits for it [clients-wait-apart].
-  [[nodiscard]] virtual bool may_await_fetch(Request& /*request*/) { return true; }
+  // Whether a parked request would be sent back when its wait is over. Its sender waits for that [client-order].
+  [[nodiscard]] virtual bool will_be_bounced(const Request& /*request*/) const { return false; }
+  // The first parked request of a queue waits for a key to move, which can take seconds [clients-wait-apart].
+  virtual void awaits_move(Request& /*request*/) {}
   // A parked request begins and ends to wait for this reason.
   virtual void hold(const Request& /*request*/, session::HoldReason /*reason*/) {}
   virtual void end_hold(const Request& /*request*/, session::HoldReason /*reason*/) {}

@@ -87,8 +87,10 @@ void RequestScheduler::follow(ConnId link, const protocol::HoldRequests& wishes)
     parked.request.is_abandoned |= is_among(wishes.abandoned);
     parked.is_held =
         (parked.is_held || is_among(wishes.held)) && !is_among(wishes.released) && !parked.request.is_abandoned;
+    parked.request.was_held |= parked.is_held;
     may_be_behind_held_ |= parked.is_held;
   }
+  leader_.expect_long_replies(link, wishes.held);
 }
 
 uint64_t RequestScheduler::changes() const {
@@ -287,13 +289,15 @@ bool RequestScheduler::advance(Iterator parked) {
 bool RequestScheduler::end_if_hopeless(Iterator parked) {
   Request& request = parked->request;
   const Wait& wait = parked->wait;
-  const bool is_behind_copy = wait.ticket != 0 && store_.locks().copied_at(wait.slot) != 0;
-  if ((wait.is_for_arrival() || is_behind_copy) && !request.source->may_await_fetch(request)) {
+  const bool may_take_long = wait.reason == HoldReason::keys || wait.reason == HoldReason::receipt;
+  if (may_take_long && request.source->will_be_bounced(request)) {
     end_wait(*parked);
     request.source->send_back(request, ReplyStatus::bounced);
     remove(parked);
     return true;
   }
+  const bool is_behind_copy = wait.ticket != 0 && store_.locks().copied_at(wait.slot) != 0;
+  if (wait.is_for_arrival() || is_behind_copy) request.source->awaits_move(request);
   std::string_view error = is_busy(request) ? busy_error(request.slot, request.to.came_at) : std::string_view();
   if (const Micros late_at = deadline(*parked); error.empty() && view_.now.mono < late_at) {
     check_at_ = std::min(check_at_, late_at);

@@ -101,13 +101,14 @@ bool would_miss_keys(const Store& store, const Request& request) {
   requests_.submit(request);
 }
 
-void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_abandoned) {
+void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_abandoned, bool was_held) {
   const protocol::Request& head = parsed.head;
   Request request;
   request.payload = parsed.payload;
   if (head.slot >= kSlotCount) return answer(sender.link, head.id, 0, ReplyStatus::bounced, {});
   request.source = this;
   request.is_abandoned = is_abandoned;
+  request.was_held = was_held;
   request.flags = head.flags;
   request.epoch = head.epoch;
   request.slot = head.slot;
@@ -186,18 +187,21 @@ bool RouterRequests::has_other_users(const Request& request) const {
   if (bounced == sender.bounced.end()) return false;
   sender.bounced.erase(bounced);
   request.is_probe = true;
-  if (view_.table.placement().is_moving()) requests_.note_change();  // for may_await_fetch()
+  if (view_.table.placement().is_moving()) requests_.note_change();  // for awaits_move()
   return false;
 }
 
 // After a bounce, a router waits for all its requests in the slot, and then for the first one that it sends again.
-bool RouterRequests::may_await_fetch(Request& request) {
-  if (!requests_.passes_others(request.slot, request.flags, request.ordered_with)) return true;
+bool RouterRequests::will_be_bounced(const Request& request) const {
   const auto& bounced = senders_.at(request.to.link).bounced;
-  if (const auto last = bounced.find(request.slot); last != bounced.end()) return request.to.attempt > last->second;
-  if (std::exchange(request.is_probe, false))
+  const auto last = bounced.find(request.slot);
+  return last != bounced.end() && request.to.attempt <= last->second;
+}
+
+void RouterRequests::awaits_move(Request& request) {
+  if (requests_.passes_others(request.slot, request.flags, request.ordered_with) &&
+      std::exchange(request.is_probe, false))
     answer(request.to.link, request.to.request, request.slot, ReplyStatus::in_line, {});
-  return true;
 }
 
 // Whether this member may answer a read of the slot [lease-check, reply-waits], as its head or not.
@@ -242,7 +246,7 @@ std::optional<Wait> RouterRequests::after_try(Request& request, bool taken) {
     uint32_t& attempt = senders_.at(to.link).bounced[slot];
     attempt = std::max(attempt, to.attempt);
     ++counts_.bounced;
-    if (view_.table.placement().is_moving()) requests_.note_change();  // for may_await_fetch()
+    requests_.note_change();  // for will_be_bounced()
   }
   answer(to.link, to.request, slot, status, {});
 }

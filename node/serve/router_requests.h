@@ -80,7 +80,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   // Parses the first requests in `items`, the payload of a `request` frame, and loads their keys. The result is empty
   // if there is no whole request. Lifetime: that of `items`, and until the next call or table.
   [[nodiscard]] std::span<const Parsed> parse_batch(std::string_view items);
-  void submit(const Sender& sender, const Parsed& parsed, bool is_abandoned = false);
+  void submit(const Sender& sender, const Parsed& parsed, bool is_abandoned = false, bool was_held = false);
 
   void on_slots_request(ConnId link, std::string_view payload, bool is_abandoned = false);
   void on_stop_waiting(ConnId link, std::string_view payload);
@@ -135,7 +135,8 @@ class RouterRequests final : private RequestSource, private AnswerSink {
     send_back(request.slot, request.to, status);
   }
   void refuse(const Request& request, std::string_view why) override;
-  [[nodiscard]] bool may_await_fetch(Request& request) override;
+  [[nodiscard]] bool will_be_bounced(const Request& request) const override;
+  void awaits_move(Request& request) override;
   void hold(const Request& request, session::HoldReason reason) override;
 
   // Sets the command and its arguments. Returns whether the payload is one known command whose arity fits.

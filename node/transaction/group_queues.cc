@@ -98,7 +98,7 @@ std::vector<LedTransaction*> GroupQueues::group_of(LedTransaction& first, uint64
   size_t bytes = 0;
   for (LedTransaction* const next : first.position.queue->transactions) {
     keys += next->named.size();
-    bytes += next->payload.size();
+    bytes += next->weight();
     if (!next->may_join || members.size() == kMembersMax || keys > kKeysMax || bytes > kBytesMax) break;
     members.push_back(next);
     if (bytes >= enough_bytes) break;

@@ -54,7 +54,7 @@ size_t held_bytes_of(std::string_view payload) {
 }  // namespace
 
 void TransactionLeader::begin(const RequestContext& requested, std::string_view payload, uint16_t flags,
-                              Purpose purpose) {
+                              Purpose purpose, bool was_held) {
   Running& running = running_[++last_number_];
   running.number = last_number_;
   running.requested = requested;
@@ -62,6 +62,7 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   request_bytes_ += held_bytes_of(payload);
   running.single = (flags & protocol::kRequestSingle) != 0;
   running.purpose = purpose;
+  running.was_held = was_held;
   running.fails_fast = (flags & protocol::kFailsFast) != 0;
   running.users_revision = inputs_.sessions.users().list().revision;
   running.seed = inputs_.random.next();
@@ -137,6 +138,14 @@ bool TransactionLeader::attach_retry(const RequestContext& again) {
   return true;
 }
 
+void TransactionLeader::expect_long_replies(ConnId link, std::span<const uint64_t> ids) {
+  if (ids.empty()) return;
+  for (auto& [number, running] : running_) {
+    const Destination& to = running.requested.to;
+    running.was_held |= to.link == link && std::ranges::binary_search(ids, to.request);
+  }
+}
+
 bool TransactionLeader::is_full_for(size_t bytes) const {
   return bytes >= kHeavyBytesMin && running_.size() > 1 && request_bytes_ > store_.memory.queue_bytes_max();
 }
@@ -183,7 +192,7 @@ TransactionLeader::Running* TransactionLeader::next_to_start() {
 // [in-flight-is-no-data]
 bool TransactionLeader::waits_for_bytes(const Running& running) const {
   const bool is_behind_other = !heavy_.empty() && *heavy_.begin() < running.number;
-  return running.payload.size() >= kHeavyBytesMin && (is_behind_other || !has_room_for_bytes());
+  return running.weight() >= kHeavyBytesMin && (is_behind_other || !has_room_for_bytes());
 }
 
 // Its sender asks the next head, or judges the request again. The later transactions of its client go back with it
@@ -221,7 +230,7 @@ void TransactionLeader::start_attempt(Running& running) {
     execute(running);
   };
   running.group = {tasks_.start(work, [this, &running] { conclude(running); }), {&running}, false, view_.now.mono};
-  carry(running, running.payload.size());
+  carry(running, running.weight());
 }
 
 // [late-is-void]: only the present attempt counts.

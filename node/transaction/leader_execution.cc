@@ -99,7 +99,7 @@ void TransactionLeader::lock_keys(Running& first) {
   uint64_t bytes = 0;
   for (Running* const member : group.members) {
     member->is_member = true;
-    bytes += member->payload.size();
+    bytes += member->weight();
   }
   carry(first, bytes);
   bool has_scripts = false;

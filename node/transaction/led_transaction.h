@@ -38,9 +38,16 @@ struct LedTransaction {
   size_t conflicts = 0;     // how often it has met a locked key, or one that expired
   bool given_up = false;    // by its sender, which has written again since
   bool fails_fast = false;  // see WaitRule::fails_followers
+  bool was_held = false;    // by its router, which therefore expects a long reply [late-window]
   Waiting waiting;          // only TransactionLeader::wait() begins a wait
   Micros begins_at = 0;     // of its next attempt, at the earliest
   Micros told_at = 0;       // when its sender learned last that it is in flight
+
+  // The bytes that it has in flight during an attempt. The real size of a reply is known too late to limit anything.
+  [[nodiscard]] size_t weight() const {
+    constexpr size_t kLongReplyBytes = size_t{256} << 10;
+    return payload.size() + (was_held ? kLongReplyBytes : 0);
+  }
 
   // Only GroupQueues changes these.
   struct Position {
@@ -58,7 +65,7 @@ struct LedTransaction {
     std::vector<LedTransaction*> members;  // in the order in which they run; this transaction is the first
     bool is_shared = false;                // the attempt has claimed keys for others
     Micros since = 0;                      // when the attempt began to wait, to claim its keys, or to run
-    uint64_t bytes = 0;                    // of its members' requests, while they hold others back
+    uint64_t bytes = 0;                    // the weight of its members, while they hold others back
   } group;
 
   // As a member of the present attempt.

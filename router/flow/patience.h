@@ -4,6 +4,8 @@
 // Thread-safety: none. What the constructor gets is not owned and outlives it.
 #pragma once
 
+#include <set>
+
 #include "router/operation/operation.h"
 
 namespace chainring::router {
@@ -19,7 +21,7 @@ class Patience {
 
  private:
   [[nodiscard]] bool is_busy(const Lane* lane) const { return lane != nullptr && lane->busy_at() > extended_at_; }
-  [[nodiscard]] bool is_in_queue(const Outstanding& request) const;
+  [[nodiscard]] bool is_in_queue(const Outstanding& request, const std::set<Place>& held_in) const;
 
   Links& links_;
   Dispatcher& dispatcher_;

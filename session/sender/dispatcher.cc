@@ -17,24 +17,21 @@ namespace {
 // A slot with so many requests in flight is hot, so its reads do not prefer the head.
 constexpr uint32_t kHotFrom = 4;
 
-// Whether requests without one of these flags may be in flight to the head. This looks only at the front of the queue.
-bool has_others_in_flight(const SlotQueue& queue, uint16_t flags) {
+// Whether a parked place has to wait for requests that are in flight. A head that serves may hold a blocking command
+// until that of an earlier waiter arrives, which may be parked here. So those do not count [waiter-turn].
+// This looks only at the front of the queue.
+bool awaits_replies(const SlotQueue& queue) {
+  if (!queue.serving()) return queue.out() > 0;
   constexpr size_t kLookedAtMax = 256;
   uint32_t left = queue.out();
   size_t looked_at = 0;
   for (const Outstanding& request : queue.requests()) {
     if (left == 0 || ++looked_at > kLookedAtMax) break;
     if (!request.out() || request.replica_read) continue;
-    if ((request.flags & flags) == 0) break;
+    if ((request.flags & protocol::kRequestWaits) == 0) break;
     --left;
   }
   return left > 0;
-}
-
-// Whether a parked place has to wait for requests that are in flight. A head that serves may hold a blocking command
-// until that of an earlier waiter arrives, which may be parked here. So those do not count [waiter-turn].
-bool awaits_replies(const SlotQueue& queue) {
-  return queue.serving() ? has_others_in_flight(queue, protocol::kRequestWaits) : queue.out() > 0;
 }
 
 // See protocol::kRequestAddressed.
@@ -416,14 +413,11 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
 // Does whatever can be done for a parked place now.
 [[gnu::noinline]] void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
   if (!queue.parked()) return;
-  const bool has_misplaced = misplaced_ > 0 || receiver_.any_has_returned();
   if (awaits_replies(queue)) {  // this is called again when they come
-    // [clients-wait-apart]. A transaction over several slots may take long, and its client has no ordinary request
-    // here.
-    if (has_misplaced && !has_others_in_flight(queue, protocol::kRequestSpans)) return_misplaced(queue);
+    if (has_misplaced()) next_retry_ = std::min(next_retry_, now + RetryTimer::kFirst);  // see tick()
     return;
   }
-  if (has_misplaced) return_misplaced(queue);
+  if (has_misplaced()) return_misplaced(queue);
   if (!quarantine_.empty() || forbidden_ > 0) give_up_refused(queue);
   Outstanding* const first = queue.first_waiting();
   if (first == nullptr) return queues_.unpark(queue);
@@ -462,12 +456,17 @@ void Dispatcher::mark_misplaced(Outstanding& request) {
 
 // Misplaced requests that have not run go back to the receiver, in their order [client-order, run-once]. A write that
 // may have run first asks for its outcome, and a read that is in flight at some member is awaited. The later requests
-// of their clients wait.
+// of their clients wait. So does a client with an ordinary request in flight to the head, which may come back too.
 void Dispatcher::return_misplaced(SlotQueue& queue) {
+  constexpr uint16_t kMayWaitLong = protocol::kRequestSpans | protocol::kRequestWaits;
   std::vector<Outstanding*> not_run;
   do {  // a request that returns can make later ones return
     not_run.clear();
     boost::unordered_flat_set<ClientId> unsettled;
+    for (const Outstanding& request : queue.requests()) {
+      if (request.out() && !request.replica_read && (request.flags & kMayWaitLong) == 0)
+        unsettled.insert(request.to.ticket.client);
+    }
     const bool any_has_returned = receiver_.any_has_returned();
     for (Outstanding& request : queue.requests()) {
       if (any_has_returned && request.waits() && receiver_.must_return(request.to)) mark_misplaced(request);
@@ -583,7 +582,11 @@ void Dispatcher::tick(Micros now) {
   if (order_.has_changes()) release_deferred(now);
   if (next_retry_ > now) return;
   next_retry_ = kNever;
-  queues_.for_each_parked([&](SlotQueue& queue) { advance_parked(queue, now); });
+  queues_.for_each_parked([&](SlotQueue& queue) {
+    // [clients-wait-apart]. This visits the whole queue, so it is not done for each of the replies.
+    if (has_misplaced() && awaits_replies(queue)) return_misplaced(queue);
+    advance_parked(queue, now);
+  });
 }
 
 }  // namespace chainring::session

@@ -273,6 +273,7 @@ class Dispatcher {
   void follow_chain(SlotQueue& queue, Micros now);
   template <class Filter>
   void ask_heads_again(Filter may_lack_answer, Micros now);
+  [[nodiscard]] bool has_misplaced() const { return misplaced_ > 0 || receiver_.any_has_returned(); }
   void return_misplaced(SlotQueue& queue);
   void mark_misplaced(Outstanding& request);
   template <class Take>

@@ -214,6 +214,28 @@ TEST_CASE_METHOD(FlowRig, "Patience: only requests at a busy node outlast the ti
   CHECK(read(queued) == test::kDown + test::kDown);
 }
 
+TEST_CASE_METHOD(FlowRig, "Patience: a parked write waits as long as the router holds back the request before it",
+                 "[queue-is-no-failure]") {
+  const std::string key = test::key_in(16000);
+  const ConnId heavy = get(16001, 1);
+  reply(2, requests(2).at(0).header.id, page);
+  REQUIRE(read(heavy) == page);
+  std::vector<ConnId> slow_readers;
+  for (Slot slot = 0; slot < 6; ++slot) slow_readers.push_back(get(slot, 1));
+  request(heavy, {"GETDEL", key});
+  const ConnId light = connect();
+  request(light, {"SET", key, "v"});
+  const auto writes = requests(2);
+  REQUIRE(writes.size() == 2);
+  for (const test::Arrived& one : requests(1)) reply(1, one.header.id, page);
+  bounce(2, writes.back().header.id);
+  for (int second = 0; second < 10; ++second, advance(1000)) {
+    for (const ConnId client : slow_readers) static_cast<void>(transport.take_output(client, 100));
+  }
+  CHECK(held.contains(writes.front().header.id));
+  CHECK(read(light).empty());
+}
+
 TEST_CASE_METHOD(FlowRig, "Router: a read at a busy member is not repeated at another", "[queue-is-no-failure]") {
   publish(chain_table({1, 2, 3}, 2));
   get(0, 1);

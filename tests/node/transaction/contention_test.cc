@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "node/transaction/tasks.h"
+#include "protocol/wire/flow_messages.h"
 #include "tests/node/transaction/part.h"
 
 #include <catch2/catch.hpp>
@@ -63,6 +64,21 @@ TEST_CASE("TransactionLeader: scripts that wait for a key which they have not na
   CHECK(part.scene.replies(router).size() == kScripts);
   CHECK(part.scene.say(part.client, "GET shared") == "$3\r\n200\r\n");
   CHECK(part.scene.node.store().locks().looks() <= 10 * kScripts);
+}
+
+TEST_CASE("TransactionLeader: only a few transactions with long replies are in flight at once", "[late-window]") {
+  Part part;
+  REQUIRE(part.scene.say(part.client, "CONFIG SET maxmemory 32mb") == "+OK\r\n");
+  REQUIRE(part.step(1, {"INCR", "shared"}) == ":1\r\n");
+  const ConnId router = part.scene.router();
+  const std::vector<uint64_t> ids = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10};
+  part.scene.send(router, FrameType::hold_requests, protocol::HoldRequests{ids, {}, {}});
+  for (const uint64_t number : ids) send_contender(part.scene, router, number, "", true);
+  part.scene.send(router, FrameType::hold_requests, protocol::HoldRequests{{}, ids, {}});
+  part.scene.settle();
+  CHECK(part.scene.node.store().locks().waiting() == 4);
+  part.end(1, "shared", false);
+  CHECK(part.scene.replies(router).size() == ids.size());
 }
 
 TEST_CASE("Tasks: one that sleeps does not look at its condition until it is woken", "[wake-next]") {

@@ -159,18 +159,20 @@ TEST_CASE("Router: a request whose keys new rules take apart becomes a transacti
   CHECK(told(rig.requests(1)) == std::vector{concat(kApart, " 2 later")});
 }
 
-TEST_CASE("Router: a misplaced request does not wait for another client's transaction in its old slot",
+TEST_CASE("Router: a misplaced request does not wait for another client's request in its old slot",
           "[clients-wait-apart]") {
   ServedByRules served(kBull);
   Rig& rig = served.rig;
-  rig.request(rig.connect(), {"RENAME", "q", "other"});
+  const bool spans = GENERATE(false, true);
+  rig.request(rig.connect(), {spans ? "RENAME" : "SET", "q", "other"});
   rig.request(served.client, {"SET", kRuledKey, "a"});
   const auto before = rig.requests(1);
   REQUIRE(before.size() == 2);
-  REQUIRE((before[0].header.flags & protocol::kRequestSpans) != 0);
+  REQUIRE(((before[0].header.flags & protocol::kRequestSpans) != 0) == spans);
   REQUIRE(before[0].header.slot == kTogether);
   served.change({});
   served.misplace(before[1]);
+  rig.advance(5);
   CHECK(told(rig.requests(1)) == std::vector{concat(kApart, " 1 a")});
 }
 
