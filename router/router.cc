@@ -76,6 +76,7 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   for (const NetEvent& event : events) on_event(event);
   wake_parts_with_work();
   if (agenda_.work()) wake_parts_with_work();
+  if (reply_flow_.check_new_requests(now.mono)) agenda_.wake_all();
   requests_.local_reads().end_reads();
   requests_.local_reads().report_traffic();
   agenda_.wake_by(kLinks, links_.end_turn(now.mono));

@@ -5,6 +5,7 @@
 #include "node/execution/wait_rules.h"
 #include "node/keys/keys_in_doubt.h"
 #include "node/serve/request_scheduler.h"
+#include "node/transaction/leader.h"
 
 namespace chainring::node {
 namespace {

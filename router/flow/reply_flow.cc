@@ -56,7 +56,26 @@ void ReplyFlow::tick(Micros now, Micros rerouted_at) {
   due_at_ = review_at_;
 }
 
+// A new request takes the held ones of its slot along as soon as it arrives. So its own hold has to leave with it.
+bool ReplyFlow::review_if_needed(Micros now) {
+  for (auto& [member, link] : with_held_) {
+    const Lane* const lane = links_.member_lane(member);
+    if (lane == nullptr) continue;
+    for (const InFlight* const item : lane->in_flight(link.last_id)) {
+      link.last_id = item->id;
+      const Outstanding* const request = request_of(*item);
+      const session::Client* const client = connections_.find_alive(ticket_of(*item).client);
+      if (request == nullptr || client == nullptr || !takes_many_along(link, *request, is_heavy(*client, request)))
+        continue;
+      review(now);
+      return true;
+    }
+  }
+  return false;
+}
+
 void ReplyFlow::review(Micros now) {
+  with_held_.clear();
   std::erase_if(crowded_, [now](const auto& link) { return link.second.back() < now - kCrowdLasts; });
   if (!waits_for_memory_ && !expects_early_replies_ && crowded_.empty()) heavy_places_.clear();
   waits_for_memory_ = expects_early_replies_ = false;
@@ -113,6 +132,7 @@ ReplyFlow::Wishes ReplyFlow::wishes_for(const Lane& lane, std::set<session::Clie
     }
   }
   std::ranges::sort(wishes.abandoned);
+  if (!link.held_in_order.empty()) with_held_[lane.member()] = std::move(link);
   return wishes;
 }
 

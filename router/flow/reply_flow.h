@@ -34,6 +34,8 @@ class ReplyFlow {
     if (is_flooded_ != room_.has_flood()) return 0;
     return connections_.has_surprise() ? review_at_ : due_at_;
   }
+  // Call it at the end of a turn, before its requests leave. Returns whether it has reviewed them.
+  [[nodiscard]] bool check_new_requests(Micros now) { return !with_held_.empty() && review_if_needed(now); }
   // Call it for each reply. `lane` is where the request was sent, and `place` is its Outstanding::key_group, or
   // protocol::kNoSlot for a joint read.
   void note_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now) {
@@ -76,6 +78,7 @@ class ReplyFlow {
   void note_long_reply(const Lane& lane, Place place, size_t bytes, Micros sent_at, Micros now);
   [[nodiscard]] const MemoryBudget& budget() const { return clients_.env().settings.memory_budget(); }
   [[nodiscard]] size_t budget_bytes() const { return static_cast<size_t>(budget().clients); }
+  [[nodiscard]] bool review_if_needed(Micros now);
   void review(Micros now);
   [[nodiscard]] Wishes wishes_for(const Lane& lane, std::set<session::ClientId>& slowed, Micros now);
   [[nodiscard]] bool must_hold(LinkReview& link, session::Client& client, const InFlight& item, Micros now);
@@ -92,6 +95,7 @@ class ReplyFlow {
   Links& links_;
   Dispatcher& dispatcher_;
   std::map<MemberId, std::vector<uint64_t>> abandoned_;  // as the nodes have been told
+  std::map<MemberId, LinkReview> with_held_;  // the last reviews of the links whose held requests can be taken along
   // The links on which long replies queue up, with the times of the last ones, of which there is at least one.
   std::map<MemberId, std::deque<Micros>> crowded_;
   size_t long_reply_bytes_ = 0;         // of the last one on a crowded link

@@ -67,9 +67,10 @@ void Lane::forget(InFlight& item, bool owed) {
   static_cast<void>(replace(item.id, owed ? &forgotten_ : nullptr));
 }
 
-std::vector<InFlight*> Lane::in_flight() const {
+std::vector<InFlight*> Lane::in_flight(uint64_t after) const {
   std::vector<InFlight*> items;
-  std::copy_if(window_.begin(), window_.end(), std::back_inserter(items),
+  const auto skipped = static_cast<ptrdiff_t>(std::min(after + 1 - std::min(after + 1, first_id_), window_.size()));
+  std::copy_if(window_.begin() + skipped, window_.end(), std::back_inserter(items),
                [this](InFlight* one) { return one != nullptr && one != &forgotten_; });
   return items;
 }

@@ -123,8 +123,9 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   // Takes the item out of flight; its reply will be ignored. `owed`: a reply will come by this link all the same. Those
   // to writes may come from elsewhere [tail-answers]. REQUIRES: item.lane == this.
   void forget(InFlight& item, bool owed);
-  [[nodiscard]] std::vector<InFlight*> in_flight() const;  // in the order in which they were sent
-  [[nodiscard]] std::vector<uint64_t> forgotten() const;   // the ids of those that are still owed, ascending
+  // The items with higher ids than `after`, in the order in which they were sent.
+  [[nodiscard]] std::vector<InFlight*> in_flight(uint64_t after = 0) const;
+  [[nodiscard]] std::vector<uint64_t> forgotten() const;  // the ids of those that are still owed, ascending
 
   // Answers that the other end owes, those to forgotten requests included. This is its load, as far as this router can
   // tell.

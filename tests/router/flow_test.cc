@@ -86,6 +86,18 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: a small request passes many readers of one
   CHECK(held.empty());
 }
 
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: a write that would take many held ones along is held as it is sent",
+                 "[link-window]") {
+  for (int writer = 0; writer < 50; ++writer) request(connect(), {"GETDEL", test::key_in(0)});
+  const ConnId late = connect();
+  const uint64_t first = requests(1).at(0).header.id;
+  stay_busy(1, 100);
+  reply(1, first, page);
+  request(late, {"SET", test::key_in(0), "v"});  // before the next review is due
+  const uint64_t last = requests(1).at(0).header.id;
+  CHECK(held.contains(last));
+}
+
 TEST_CASE_METHOD(FlowRig, "ReplyFlow: a small write that moves to the only slot passes scripts", "[link-window]") {
   request(connect(), {"SET", test::key_in(1), "v"});
   const uint64_t first_try = requests(1).at(0).header.id;
