@@ -44,6 +44,7 @@ class SplitMerge {
 
   // REQUIRES: called once for each leg.
   void add(uint32_t leg, Ending ending, std::string_view reply);
+  [[nodiscard]] size_t kept_bytes() const { return std::min(reply_bytes_, reply_bytes_max_); }  // at most
   [[nodiscard]] bool complete() const { return missing_ == 0; }
   // Does a part of the merge, and returns whether the reply is ready. REQUIRES: complete().
   [[nodiscard]] bool merge(WorkShare share);

@@ -99,6 +99,7 @@ struct Client {
   struct {
     size_t output_bytes = 0;          // unsent, as last seen
     size_t counted_bytes = 0;         // its part of the memory counted for all clients
+    size_t part_bytes = 0;            // of replies that are not complete yet, such as those to MGET
     Micros over_soft_since = kNever;  // when its unread replies rose above the soft limit
     uint64_t written_bytes = 0;       // to its output, since it connected
     // Room keeps the rest.

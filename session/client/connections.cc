@@ -392,7 +392,8 @@ Client* Connections::close_next_dead() {
 }
 
 size_t Connections::output_memory(const Client& client) const {
-  return env_.transport.output_memory(client.conn) + client.replies.waiting_bytes() - client.replies.common_bytes();
+  return env_.transport.output_memory(client.conn) + client.replies.waiting_bytes() - client.replies.common_bytes() +
+         client.memory.part_bytes;
 }
 
 size_t Connections::unread_bytes(const Client& client) const {
@@ -414,6 +415,13 @@ void Connections::account(Client& client) {
   const size_t bytes = memory_of(client);
   client_bytes_ += bytes - client.memory.counted_bytes;
   client.memory.counted_bytes = bytes;
+}
+
+void Connections::count_parts(ClientId id, size_t before, size_t now) {
+  Client* const client = find_alive(id);
+  if (client == nullptr) return;
+  client->memory.part_bytes += now - before;
+  now > before ? add_memory(*client, now - before) : account(*client);
 }
 
 void Connections::note_reading(Client& client) const {

@@ -156,6 +156,8 @@ class Connections {
   [[nodiscard]] size_t client_memory() const;                            // of all of them
   [[nodiscard]] size_t counted_memory() const { return client_bytes_; }  // the same, cheap, and never too small
   void account(Client& client);                                          // updates the memory that is counted for it
+  // A reply to the client is gathered from parts, and these take `now` bytes instead of `before`.
+  void count_parts(ClientId id, size_t before, size_t now);
   void discount(Client& client) {
     client_bytes_ -= std::exchange(client.memory.counted_bytes, 0);
     promised_bytes_ -= std::exchange(client.memory.promised_bytes, 0);

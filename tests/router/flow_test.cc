@@ -153,6 +153,20 @@ TEST_CASE_METHOD(FlowRig, "ReplyFlow: early replies neither stop the links nor e
   CHECK(requests(2).size() > 10);  // they are asked again
 }
 
+TEST_CASE_METHOD(FlowRig, "ReplyFlow: the parts of unfinished MGETs count as early replies", "[oldest-passes]") {
+  const ConnId client = connect();
+  for (Slot slot = 0; slot < 40; ++slot) request(client, {"MGET", test::key_in(slot), test::key_in(16000 + slot)});
+  size_t answered = 0;
+  for (const test::Arrived& one : requests(2)) {
+    if (held.contains(one.header.id)) continue;
+    reply(2, one.header.id, concat("*1\r\n", page));
+    answered += page.size();
+    advance(1);
+  }
+  CHECK(router->bytes_in_flight() >= answered);
+  CHECK(answered < 10 * page.size());
+}
+
 TEST_CASE_METHOD(FlowRig, "ReplyFlow: writes are held before their early replies fill the budget", "[oldest-passes]") {
   for (Slot slot = 0; slot < 20; ++slot) {
     const ConnId client = get(4 * slot, 4);
