@@ -245,8 +245,6 @@ void Node::work_on_files() {
 void Node::work_on_log() {
   append_log_.work();
   if (append_log_.has_report_due()) agenda_.wake_all();
-  store_.memory.set_waits_for_disk(append_log_.brakes());
-  store_.prepared.set_waits_for_disk(append_log_.brakes());
 }
 
 void Node::on_coordinator_frame(const protocol::Frame& frame) {

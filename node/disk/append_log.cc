@@ -52,7 +52,9 @@ void AppendLog::applied(const protocol::RecordHead& head, const RecordBody& body
   owed_bytes_ += bytes;
   recorded_bytes_ += bytes;
   longest_record_bytes_ = std::max(longest_record_bytes_, bytes);
-  if (writer_->unflushed_bytes() >= kBatchBytes) writer_->flush(time_);
+  if (writer_->unflushed_bytes() < kBatchBytes) return;
+  writer_->flush(time_);
+  update_brakes();  // A short request can fill much of the log, as FLUSHALL does, and one turn runs many requests.
 }
 
 void AppendLog::arrived(Slot slot) {
@@ -190,9 +192,15 @@ void AppendLog::advance() {
     check_pass();
     write_out();
   }
-  // Until the coordinators know better, the log is taken for complete, so it must not fall further behind.
+  update_brakes();
+}
+
+// Until the coordinators know better, the log is taken for complete, so it must not fall further behind.
+void AppendLog::update_brakes() {
   const bool is_short = is_writing() && writer_->unsynced_bytes() > waiting_max() / kBrakeParts;
   brakes_ = noted_.state == LogState::counts && (is_short || report_.state == LogState::behind);
+  store_.memory.set_waits_for_disk(brakes_);
+  store_.prepared.set_waits_for_disk(brakes_);
 }
 
 // No chain has this node yet, so a new log has all that it needs.

@@ -92,7 +92,7 @@ class AppendLog final : private ChainLog {
   // Whether this node raises the cut number. Without a lease it does so only once more, for its last records, so that
   // the logs of a cluster that stands still end at the same mark.
   [[nodiscard]] bool needs_marks() const { return is_writing() && (view_.serving() || has_unmarked_records_); }
-  [[nodiscard]] bool brakes() const { return brakes_; }  // as of work() [log-brakes]
+  [[nodiscard]] bool brakes() const { return brakes_; }  // [log-brakes]
   [[nodiscard]] const protocol::LogReport& report() const { return report_; }
   [[nodiscard]] bool is_in_use() const { return report_.change != 0; }  // it is on, or has been
   [[nodiscard]] bool has_report_due() const { return report_due_; }
@@ -136,6 +136,7 @@ class AppendLog final : private ChainLog {
   void advance();
   void begin();
   void check_state();
+  void update_brakes();
   void change_to(protocol::LogState state, std::string trouble = {});
   void open();
   void stop_writing();

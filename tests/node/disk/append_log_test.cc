@@ -200,6 +200,17 @@ TEST_CASE("AppendLog: what waits for the disk is limited, and the log is then wr
   CHECK(digests_after_power_cut(disk) == rig.digests());
 }
 
+TEST_CASE("AppendLog: it brakes within the turn in which too much is written", "[log-brakes]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.log.set_waiting_bytes_max(2'000'000);
+  rig.serve();
+  rig.disk_works = false;
+  const std::string text(100'000, 'x');
+  for (int i = 0; i < 8; ++i) rig.write({"SET", LogRig::key(0, i), text});
+  CHECK(rig.log.brakes());
+}
+
 TEST_CASE("AppendLog: after a failed sync it writes nothing more until that is noted", "[log-behind]") {
   testing::SimDisk disk;
   LogRig rig(disk);
