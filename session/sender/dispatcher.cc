@@ -17,9 +17,11 @@ namespace {
 // A slot with so many requests in flight is hot, so its reads do not prefer the head.
 constexpr uint32_t kHotFrom = 4;
 
-// Whether a parked place has to wait for requests that are in flight. A head that serves may hold a blocking command
-// until that of an earlier waiter arrives, which may be parked here. So those do not count [waiter-turn].
-// This looks only at the front of the queue.
+// A head may hold a blocking command until that of an earlier waiter arrives, which may be parked here [waiter-turn].
+// A transaction over several slots waits at its leader, outside the order of its slot [clients-wait-apart].
+constexpr uint16_t kMayWaitLong = protocol::kRequestSpans | protocol::kRequestWaits;
+
+// Whether a parked place has to wait for requests that are in flight. This looks only at the front of the queue.
 bool awaits_replies(const SlotQueue& queue) {
   if (!queue.serving()) return queue.out() > 0;
   constexpr size_t kLookedAtMax = 256;
@@ -28,7 +30,7 @@ bool awaits_replies(const SlotQueue& queue) {
   for (const Outstanding& request : queue.requests()) {
     if (left == 0 || ++looked_at > kLookedAtMax) break;
     if (!request.out() || request.replica_read) continue;
-    if ((request.flags & protocol::kRequestWaits) == 0) break;
+    if ((request.flags & kMayWaitLong) == 0) break;
     --left;
   }
   return left > 0;
@@ -458,7 +460,6 @@ void Dispatcher::mark_misplaced(Outstanding& request) {
 // may have run first asks for its outcome, and a read that is in flight at some member is awaited. The later requests
 // of their clients wait. So does a client with an ordinary request in flight to the head, which may come back too.
 void Dispatcher::return_misplaced(SlotQueue& queue) {
-  constexpr uint16_t kMayWaitLong = protocol::kRequestSpans | protocol::kRequestWaits;
   std::vector<Outstanding*> not_run;
   do {  // a request that returns can make later ones return
     not_run.clear();

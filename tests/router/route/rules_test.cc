@@ -176,6 +176,20 @@ TEST_CASE("Router: a misplaced request does not wait for another client's reques
   CHECK(told(rig.requests(1)) == std::vector{concat(kApart, " 1 a")});
 }
 
+TEST_CASE("Router: a write that has waited for its client's read does not wait for another client's transaction",
+          "[clients-wait-apart]") {
+  ServedByRules served(kBull);
+  Rig& rig = served.rig;
+  rig.request(rig.connect(), {"RENAME", "q", "other"});
+  REQUIRE(rig.requests(1).at(0).header.slot == kTogether);  // It gets no reply.
+  rig.request(served.client, {"GET", kRuledKey});
+  rig.request(served.client, {"SET", kRuledKey, "a"});
+  const auto reads = rig.requests(1);
+  REQUIRE(reads.size() == 1);
+  rig.reply(1, reads[0].header.id, "$-1\r\n");
+  CHECK(told(rig.requests(1)) == std::vector{concat(kTogether, " 2 a")});
+}
+
 TEST_CASE("Router: a request whose keys have parted does not wait for the transactions of its former slot",
           "[rerouted-in-order][clients-wait-apart]") {
   ServedByRules served(kBull);
