@@ -247,18 +247,6 @@ bool Dispatcher::try_replica_read(SlotQueue& queue, Outstanding& read) {
   return true;
 }
 
-// Sends the waiting requests, up to a write that has to wait for a read of its client.
-void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
-  queues_.unpark(queue);
-  if (is_slot(queues_.place_of(queue))) queue.number_reads();
-  for (Outstanding& request : queue.requests()) {
-    if (!request.waits()) continue;
-    if (queue.must_wait(request)) return queues_.drain(queue, now);
-    parked_bytes_ -= request.cost();
-    send(queue, request, lane);
-  }
-}
-
 [[gnu::flatten]] void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body,
                                            Micros now) {
   const Activity activity(request);

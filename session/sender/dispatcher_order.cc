@@ -1,5 +1,6 @@
 // The part of Dispatcher that lets requests wait for earlier ones of their own clients [signals-wait,
 // clients-wait-apart].
+#include <algorithm>
 #include <boost/unordered/unordered_flat_set.hpp>
 
 #include "session/sender/dispatcher.h"
@@ -72,6 +73,25 @@ void Dispatcher::park_deferred(Outstanding& request, Micros now) {
   order_.end_deferral(request);
   queues_[request.place].append(request, last_requests_);
   queues_.park(queues_[request.place], now);
+}
+
+// Sends the waiting requests, up to a write that has to wait for a read of its client. A misplaced request that has not
+// run stays, with the later ones of its client. The head might run it before a request that has returned [one-line].
+void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
+  queues_.unpark(queue);
+  if (is_slot(queues_.place_of(queue))) queue.number_reads();
+  boost::unordered_flat_set<ClientId> staying;
+  for (Outstanding& request : queue.requests()) {
+    if (!request.waits()) continue;
+    if (request.misplaced && !(request.is_write() && request.may_have_run)) staying.insert(request.to.ticket.client);
+    if (!staying.empty() && staying.contains(request.to.ticket.client)) continue;
+    if (queue.must_wait(request)) return queues_.drain(queue, now);
+    parked_bytes_ -= request.cost();
+    send(queue, request, lane);
+  }
+  if (staying.empty()) return;
+  queues_.drain(queue, now);
+  next_retry_ = std::min(next_retry_, now + RetryTimer::kFirst);  // for the new requests of other clients
 }
 
 // [clients-wait-apart]. The head has admitted the probe, so it serves the slot. A request that needs more than to be

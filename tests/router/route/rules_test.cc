@@ -138,6 +138,24 @@ TEST_CASE("Router: a resent write only asks for its outcome, and keeps its place
   CHECK(rig.read(served.client) == "+OK\r\n+OK\r\n");
 }
 
+TEST_CASE("Router: a misplaced write stays at the router while an earlier one asks for its outcome",
+          "[rerouted-in-order]") {
+  ServedByRules served;
+  Rig& rig = served.rig;
+  for (const std::string_view value : {"a", "b"}) rig.request(served.client, {"SET", kRuledKey, value});
+  CHECK(rig.requests(1).size() == 2);
+  rig.break_link(1);
+  rig.request(served.client, {"SET", kRuledKey, "c"});
+  served.change(kBull);
+  rig.advance(100);
+  rig.reply(1, rig.requests(1).at(0).header.id, "+OK\r\n");
+  const auto asked = rig.requests(1);
+  REQUIRE(told(asked) == std::vector{concat(kApart, " 2 b")});
+  rig.reply(1, asked[0].header.id, "+OK\r\n");
+  rig.advance(5);
+  CHECK(told(rig.requests(1)) == std::vector{concat(kTogether, " 1 c")});
+}
+
 TEST_CASE("Router: a request whose keys new rules take apart becomes a transaction, and none overtakes it",
           "[rerouted-in-order]") {
   ServedByRules served(kBull);
