@@ -66,7 +66,8 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   running.fails_fast = (flags & protocol::kFailsFast) != 0;
   running.users_revision = inputs_.sessions.users().list().revision;
   running.seed = inputs_.random.next();
-  running.told_at = requested.to.came_at;
+  // Its router may have sent it alone into a parked slot, whose other requests then wait for a word [client-order].
+  running.tells_at = requested.to.came_at + kCheckInterval;
   // A request that was sent before may have crashed its last leader. Alone, it can be blamed for that [crash-once].
   running.may_join =
       purpose == Purpose::request && protocol::sent_of(flags) == protocol::Sent::once && prepare_to_join(running);

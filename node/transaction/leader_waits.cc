@@ -77,7 +77,7 @@ void TransactionLeader::give_up(Running& running) {
 }
 
 void TransactionLeader::tell_sender(Running& running) {
-  running.told_at = view_.now.mono;
+  running.tells_at = view_.now.mono + view_.request_timeout() / 2;
   const Destination& to = running.requested.to;
   const protocol::Reply told{to.request, store_.chains().epoch(running.requested.slot), protocol::ReplyStatus::in_line};
   messenger_.send(to.link, protocol::FrameType::reply, encode(told));
@@ -112,7 +112,7 @@ void TransactionLeader::check_timeouts() {
       give_up(running);
       continue;
     }
-    if (now >= running.told_at + timeout / 2) tell_sender(running);
+    if (now >= running.tells_at) tell_sender(running);
     if (running.attempt == nullptr && running.begins_at <= now && GroupQueues::is_first(running)) {
       start_attempt(running);  // also without room, because its home may have moved
     }

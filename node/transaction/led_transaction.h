@@ -41,7 +41,7 @@ struct LedTransaction {
   bool was_held = false;    // by its router, which therefore expects a long reply [late-window]
   Waiting waiting;          // only TransactionLeader::wait() begins a wait
   Micros begins_at = 0;     // of its next attempt, at the earliest
-  Micros told_at = 0;       // when its sender learned last that it is in flight
+  Micros tells_at = 0;      // when its sender is told next that it is in flight
 
   // The bytes that it has in flight during an attempt. The real size of a reply is known too late to limit anything.
   [[nodiscard]] size_t weight() const {

@@ -98,7 +98,12 @@ void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
 // sent again keeps the place parked, and so does one that is older than the probe.
 void Dispatcher::let_others_pass(Outstanding& probe, Micros now) {
   SlotQueue& queue = queues_[probe.place];
-  if (!probe.passes_others || !queue.is_probe(probe) || probe.lane != lanes_.lane(probe.place)) return;
+  if (!queue.is_probe(probe) || probe.lane != lanes_.lane(probe.place)) return;
+  if ((probe.flags & protocol::kRequestSpans) != 0) {  // Its leader has taken it, so that head serves.
+    queue.drain();
+    return advance_parked(queue, now);
+  }
+  if (!probe.passes_others) return;
   bool is_behind = false;
   for (Outstanding& request : queue.requests()) {
     is_behind = is_behind || &request == &probe;

@@ -211,7 +211,7 @@ TEST_CASE("TransactionLeader: no attempt begins while held replies would fill th
     scene.settle();
     return scene.replies(link);
   };
-  CHECK(read_link().size() == 1);
+  CHECK(read_link().back() == "2 8 1 ");  // It is in line.
   CHECK(read_link() == Said{"2 0 1 *2\r\n:0\r\n:0\r\n"});
 }
 

@@ -414,7 +414,7 @@ TEST_CASE("TransactionLeader: it begins again when a key that it has seen expire
   part.scene.pass(kSecond / 2);
   part.end(1, "a", false);
   part.scene.pass(kSecond / 2);
-  CHECK(part.scene.replies(router) == Said{"1 0 1 :0\r\n"});
+  CHECK(part.scene.replies(router) == Said{"1 8 1 ", "1 0 1 :0\r\n"});
 }
 
 TEST_CASE("Participant: a long reply leaves in pieces", "[short-turns]") {

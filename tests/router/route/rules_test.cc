@@ -208,6 +208,20 @@ TEST_CASE("Router: a write that has waited for its client's read does not wait f
   CHECK(told(rig.requests(1)) == std::vector{concat(kTogether, " 2 a")});
 }
 
+TEST_CASE("Router: a parked slot goes on when its head has taken a transaction", "[clients-wait-apart]") {
+  ServedByRules served(kBull);
+  Rig& rig = served.rig;
+  rig.request(rig.connect(), {"RENAME", "q", "other"});
+  rig.request(served.client, {"SET", kRuledKey, "a"});
+  REQUIRE(rig.requests(1).size() == 2);
+  rig.break_link(1);
+  rig.advance(100);
+  const auto probes = rig.requests(1);
+  REQUIRE(probes.size() == 1);
+  rig.reply(1, probes[0].header.id, {}, 1, ReplyStatus::in_line);
+  CHECK(told(rig.requests(1)) == std::vector{concat(kTogether, " 2 a")});
+}
+
 TEST_CASE("Router: a request whose keys have parted does not wait for the transactions of its former slot",
           "[rerouted-in-order][clients-wait-apart]") {
   ServedByRules served(kBull);
