@@ -211,7 +211,9 @@ TEST_CASE("TransactionLeader: no attempt begins while held replies would fill th
     scene.settle();
     return scene.replies(link);
   };
-  CHECK(read_link().back() == "2 8 1 ");  // It is in line.
+  const Said first = read_link();
+  REQUIRE(first.size() == 2);
+  CHECK(first.back() == "2 8 1 ");  // It is in line.
   CHECK(read_link() == Said{"2 0 1 *2\r\n:0\r\n:0\r\n"});
 }
 
