@@ -140,6 +140,12 @@ bool Deliveries::prolong(Slot slot, HeldReply& held) {
   return true;
 }
 
+// When the process will have been silent for a lease; kNever while its link is sound.
+Micros Deliveries::silent_from(const Listeners::Process& process) const {
+  if (!process.is_linked()) return process.unlinked_at + view_.lease_length();
+  return frames_.is_silent(process.link) ? 0 : kNever;
+}
+
 // When the slot has another head, a router asks that one, which then does the waiting.
 bool Deliveries::settle(Slot slot, HeldReply& held) {
   const Micros now = view_.now.mono;
@@ -158,9 +164,11 @@ bool Deliveries::settle(Slot slot, HeldReply& held) {
   }
   if (is_applying) return false;
   for (const Incarnation id : processes) {
-    // If its host has frozen, the publisher may have waited for a failover already.
+    // If its host has frozen or died, the publisher may have waited for a failover already.
     Listeners::Process& process = listeners_.process(id, now);
-    process.is_overdue |= is_late || (process.is_linked() && frames_.is_silent(process.link));
+    const Micros silent_at = silent_from(process);
+    process.is_overdue |= is_late || now >= silent_at;
+    if (!process.is_overdue) replies_due_ = std::min(replies_due_, silent_at);
   }
   // A chain of one member has committed the record at once.
   if (record_overdue(slot, held.record, processes)) return settle(slot, held);

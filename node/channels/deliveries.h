@@ -67,6 +67,7 @@ class Deliveries final : public MessageCarrier {
   void send(Incarnation process, Slot slot, Sequence through);
   void send_headed(Incarnation process);
   [[nodiscard]] std::vector<Incarnation> awaited(Slot slot, Sequence record, const Destination& to) const;
+  [[nodiscard]] Micros silent_from(const Listeners::Process& process) const;
   [[nodiscard]] bool settle(Slot slot, HeldReply& held);  // returns false while it has to wait
   [[nodiscard]] std::vector<protocol::TransactionId> large_changes(Slot slot) const;
   [[nodiscard]] bool waits_for_changes(Slot slot, HeldReply& held);

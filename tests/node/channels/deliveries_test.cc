@@ -118,11 +118,14 @@ TEST_CASE_METHOD(Listening, "Deliveries: a reply does not wait for a process tha
   link();
   const Micros silence = (node_settings().number(Setting::lease_ms) + 200) * kMicrosPerMilli;
   const Micros before = silence / GENERATE(1, 2);
+  const bool has_link = GENERATE(true, false);
+  if (!has_link) unlink();
   scene.pass(before);
   scene.ask(router, 1, {"PUBLISH", "a", "x"}, 1);
   scene.pass(silence - before);
-  CHECK(scene.replies(router) == Said{"1 0 1 :1\r\n"});
-  CHECK(heard() == Said{"x", "!"});
+  CHECK(scene.replies(router) == Said{has_link ? "1 0 1 :1\r\n" : "1 0 1 :0\r\n"});
+  if (!has_link) link();
+  CHECK(heard() == (has_link ? Said{"x", "!"} : Said{"missed above 1", "x", "!"}));
 }
 
 TEST_CASE_METHOD(Listening, "Deliveries: a publisher waits while a listening process is full", "[messages-wait]") {
