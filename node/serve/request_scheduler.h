@@ -267,7 +267,8 @@ class RequestScheduler {
   uint64_t noted_changes_ = 0;
   uint64_t checked_as_of_ = 0;  // changes() when run_parked() began last
   bool is_unusual_ = false;
-  bool may_be_behind_held_ = false;  // some request, since the last put_held_last()
+  bool may_be_behind_held_ = false;     // some request, since the last put_held_last()
+  bool may_be_behind_receipt_ = false;  // some request, since the last let_parked_pass()
   Micros check_at_ = kNever;
   std::set<Slot> advanced_;  // the slots in which the present run_parked() has run a request
   Micros advanced_at_ = 0;

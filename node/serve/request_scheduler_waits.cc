@@ -194,7 +194,8 @@ void RequestScheduler::put_held_last() {
 void RequestScheduler::run_parked() {
   if (std::exchange(may_be_behind_held_, false)) put_held_last();
   // Its tries for locked keys count as changes, which must not cause further tries.
-  if (view_.table.placement().is_moving() && checked_as_of_ != changes()) let_parked_pass();
+  const bool is_moving = view_.table.placement().is_moving();
+  if (std::exchange(may_be_behind_receipt_, false) || (is_moving && checked_as_of_ != changes())) let_parked_pass();
   checked_as_of_ = changes();
   check_at_ = kNever;
   advanced_.clear();
@@ -204,11 +205,12 @@ void RequestScheduler::run_parked() {
     const bool is_first = parked->queue->second.front() == &*parked;
     if (is_first && advance(parked)) --left;
   }
-  if (left == 0) check_at_ = view_.now.mono;
+  if (left == 0 || may_be_behind_receipt_) check_at_ = view_.now.mono;
 }
 
 // [clients-wait-apart]. The first request of a queue may wait for seconds, for a large key or for very many keys. Those
-// that could not pass it when they came try again, because their keys may have arrived.
+// that could not pass it when they came try again, because their keys may have arrived. They also try when the first
+// begins to wait for a receipt. It may be bounced for that, and they would then have to queue a second time.
 void RequestScheduler::let_parked_pass() {
   if (parked_.size() == queues_.size()) return;  // nobody is behind another
   Counts earlier;
@@ -279,6 +281,7 @@ bool RequestScheduler::advance(Iterator parked) {
       remove(parked);
       return true;
     }
+    may_be_behind_receipt_ |= wait->reason == HoldReason::receipt && parked->wait.reason != HoldReason::receipt;
     parked->wait = *std::move(wait);
     request.source->hold(request, parked->wait.reason);
   }

@@ -58,6 +58,22 @@ TEST_CASE("Node without sharding: other clients pass one that waits for a key", 
         Said{"1 0 1 :1\r\n", "2 0 1 :2\r\n", "3 0 1 :2\r\n", "5 0 1 :3\r\n", "6 0 1 :4\r\n"});
 }
 
+TEST_CASE("Node without sharding: a queued request passes one that begins to wait for a receipt",
+          "[clients-wait-apart]") {
+  OneSlotServer head;
+  head.write({"SET", "page", std::string(900'000, 'x')});
+  head.lock_keys({"a"});
+  head.write({"INCR", "a"});  // It may be of any client, so nobody passes it.
+  for (int i = 0; i < 6; ++i) head.write({"GETEX", "page", "PERSIST"}, protocol::kPassesOthers, 7);
+  head.write({"SET", "b", "1"}, protocol::kPassesOthers, 9);
+  head.lock_keys({});
+  std::string ids;
+  for (int i = 0; i < 8; ++i, head.pass(10 * kMicrosPerMilli)) {  // Each long reply fills the link.
+    for (const std::string& reply : head.replies(head.link)) ids += reply.front();
+  }
+  CHECK(ids == "12345679");
+}
+
 TEST_CASE("Node without sharding: a request takes along only the held ones of its client", "[clients-wait-apart]") {
   OneSlotServer head;
   const bool are_parked = GENERATE(false, true);
