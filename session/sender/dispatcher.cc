@@ -1,7 +1,6 @@
 #include "session/sender/dispatcher.h"
 
 #include <algorithm>
-#include <boost/unordered/unordered_flat_set.hpp>
 #include <iterator>
 
 #include "base/check.h"
@@ -16,25 +15,6 @@ namespace {
 
 // A slot with so many requests in flight is hot, so its reads do not prefer the head.
 constexpr uint32_t kHotFrom = 4;
-
-// A head may hold a blocking command until that of an earlier waiter arrives, which may be parked here [waiter-turn].
-// A transaction over several slots waits at its leader, outside the order of its slot [clients-wait-apart].
-constexpr uint16_t kMayWaitLong = protocol::kRequestSpans | protocol::kRequestWaits;
-
-// Whether a parked place has to wait for requests that are in flight. This looks only at the front of the queue.
-bool awaits_replies(const SlotQueue& queue) {
-  if (!queue.serving()) return queue.out() > 0;
-  constexpr size_t kLookedAtMax = 256;
-  uint32_t left = queue.out();
-  size_t looked_at = 0;
-  for (const Outstanding& request : queue.requests()) {
-    if (left == 0 || ++looked_at > kLookedAtMax) break;
-    if (!request.out() || request.replica_read) continue;
-    if ((request.flags & kMayWaitLong) == 0) break;
-    --left;
-  }
-  return left > 0;
-}
 
 // See protocol::kRequestAddressed.
 struct AddressedRequest : protocol::Request {
@@ -392,7 +372,7 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
   request.may_have_run = true;
   if (queue.parked()) {
     queue.park();  // a place that was only draining may not be served any more
-    if (queue.out() == 0) queues_.retry_of(queue).schedule(now);
+    if (!queue.awaits_replies()) queues_.retry_of(queue).schedule(now);
   } else {
     queues_.park(queue, now);
   }
@@ -403,14 +383,16 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
 // Does whatever can be done for a parked place now.
 [[gnu::noinline]] void Dispatcher::advance_parked(SlotQueue& queue, Micros now) {
   if (!queue.parked()) return;
-  if (awaits_replies(queue)) {  // this is called again when they come
+  if (queue.awaits_replies()) {  // this is called again when they come
     if (has_misplaced()) next_retry_ = std::min(next_retry_, now + RetryTimer::kFirst);  // see tick()
     return;
   }
   if (has_misplaced()) return_misplaced(queue);
   if (!quarantine_.empty() || forbidden_ > 0) give_up_refused(queue);
-  Outstanding* const first = queue.first_waiting();
-  if (first == nullptr) return queues_.unpark(queue);
+  const ClientSet staying = queue.clients_of_earlier_attempts();
+  if (!staying.empty()) next_retry_ = std::min(next_retry_, now + RetryTimer::kFirst);  // for new requests
+  Outstanding* const first = queue.first_waiting(staying);
+  if (first == nullptr) return staying.empty() ? queues_.unpark(queue) : void();
   Lane* const lane = lanes_.lane(queues_.place_of(queue));
   if (lane == nullptr || !lane->open() || queue.must_wait(*first)) return;
   for (Outstanding& request : queue.requests()) {
@@ -451,16 +433,16 @@ void Dispatcher::return_misplaced(SlotQueue& queue) {
   std::vector<Outstanding*> not_run;
   do {  // a request that returns can make later ones return
     not_run.clear();
-    boost::unordered_flat_set<ClientId> unsettled;
+    ClientSet unsettled;
     for (const Outstanding& request : queue.requests()) {
-      if (request.out() && !request.replica_read && (request.flags & kMayWaitLong) == 0)
+      if (request.out() && !request.replica_read && !request.may_wait_long())
         unsettled.insert(request.to.ticket.client);
     }
     const bool any_has_returned = receiver_.any_has_returned();
     for (Outstanding& request : queue.requests()) {
       if (any_has_returned && request.waits() && receiver_.must_return(request.to)) mark_misplaced(request);
       if (!request.misplaced) continue;
-      if (!request.waits() || (request.is_write() && request.may_have_run)) unsettled.insert(request.to.ticket.client);
+      if (!request.waits() || request.may_have_written()) unsettled.insert(request.to.ticket.client);
       if (!unsettled.contains(request.to.ticket.client)) not_run.push_back(&request);
     }
     for (Outstanding* const request : not_run) {
@@ -539,8 +521,8 @@ void Dispatcher::give_up(Outstanding& request, Micros now) {
 // Answers the request with the error that says why it was abandoned. REQUIRES: it is neither in flight nor parked.
 void Dispatcher::finish_unanswered(SlotQueue& queue, Outstanding& request) {
   const Activity activity(request);
-  if (request.is_write() && request.may_have_run) queue.note_unknown_outcome();
-  const bool unknown = request.is_write() && request.may_have_run && !request.is_numbered_read();
+  if (request.may_have_written()) queue.note_unknown_outcome();
+  const bool unknown = request.may_have_written() && !request.is_numbered_read();
   const Quarantine::Entry* const crash = quarantine_.find(request.raw());
   if (request.is_forbidden && !unknown) {
     finish(queue, request, Ending::replied, protocol::error_reply(protocol::errors::kRightRevoked));
@@ -573,7 +555,7 @@ void Dispatcher::tick(Micros now) {
   next_retry_ = kNever;
   queues_.for_each_parked([&](SlotQueue& queue) {
     // [clients-wait-apart]. This visits the whole queue, so it is not done for each of the replies.
-    if (has_misplaced() && awaits_replies(queue)) return_misplaced(queue);
+    if (has_misplaced() && queue.awaits_replies()) return_misplaced(queue);
     advance_parked(queue, now);
   });
 }

@@ -77,13 +77,14 @@ void Dispatcher::park_deferred(Outstanding& request, Micros now) {
 
 // Sends the waiting requests, up to a write that has to wait for a read of its client. A misplaced request that has not
 // run stays, with the later ones of its client. The head might run it before a request that has returned [one-line].
+// The clients of earlier attempts stay too.
 void Dispatcher::send_waiting(SlotQueue& queue, Lane& lane, Micros now) {
   queues_.unpark(queue);
   if (is_slot(queues_.place_of(queue))) queue.number_reads();
-  boost::unordered_flat_set<ClientId> staying;
+  ClientSet staying = queue.clients_of_earlier_attempts();
   for (Outstanding& request : queue.requests()) {
     if (!request.waits()) continue;
-    if (request.misplaced && !(request.is_write() && request.may_have_run)) staying.insert(request.to.ticket.client);
+    if (request.misplaced && !request.may_have_written()) staying.insert(request.to.ticket.client);
     if (!staying.empty() && staying.contains(request.to.ticket.client)) continue;
     if (queue.must_wait(request)) return queues_.drain(queue, now);
     parked_bytes_ -= request.cost();

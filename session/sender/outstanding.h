@@ -131,6 +131,12 @@ struct Outstanding : InFlight {
   [[nodiscard]] bool waits() const { return !out() && !replica_read && !held; }
   // A read with a number is sent and retried as a write [numbered-reads].
   [[nodiscard]] bool is_write() const { return number != 0 || (flags & protocol::kRequestWrite) != 0; }
+  [[nodiscard]] bool may_have_written() const { return is_write() && may_have_run; }
+  // A head may hold a blocking command until that of an earlier waiter arrives, which may be parked [waiter-turn].
+  // A transaction over several slots waits at its leader, outside the order of its slot [clients-wait-apart].
+  [[nodiscard]] bool may_wait_long() const {
+    return (flags & (protocol::kRequestSpans | protocol::kRequestWaits)) != 0;
+  }
   [[nodiscard]] bool is_numbered_read() const { return number != 0 && (flags & protocol::kRequestWrite) == 0; }
   [[nodiscard]] bool may_be_replica_read() const { return (flags & protocol::kRequestAnyMember) != 0 && number == 0; }
   [[nodiscard]] RawRequest raw() const { return {bytes, (flags & protocol::kRequestTransaction) != 0}; }

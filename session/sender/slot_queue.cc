@@ -1,7 +1,6 @@
 #include "session/sender/slot_queue.h"
 
 #include <algorithm>
-#include <boost/unordered/unordered_flat_set.hpp>
 
 #include "base/check.h"
 
@@ -71,7 +70,7 @@ void SlotQueue::settle_number(Outstanding& request) {
 
 void SlotQueue::number_reads() {
   if (reads_ == 0) return;
-  boost::unordered_flat_set<ClientId> writers;
+  ClientSet writers;
   auto first = requests_.end();
   for (; first != requests_.begin(); --first) {
     Outstanding& request = *std::prev(first);
@@ -128,10 +127,38 @@ std::optional<Micros> SlotQueue::came_at(uint64_t number) const {
   return found != requests_.end() && found->number == number ? std::optional(found->came_at) : std::nullopt;
 }
 
-Outstanding* SlotQueue::first_waiting() {
-  const auto found =
-      std::find_if(requests_.begin(), requests_.end(), [](const Outstanding& one) { return one.waits(); });
+Outstanding* SlotQueue::first_waiting(const ClientSet& but) {
+  const auto found = std::find_if(requests_.begin(), requests_.end(), [&](const Outstanding& one) {
+    return one.waits() && !but.contains(one.to.ticket.client);
+  });
   return found == requests_.end() ? nullptr : &*found;
+}
+
+bool SlotQueue::outlasts_attempt(const Outstanding& request) const {
+  return request.out() && !request.replica_read && request.attempt != attempt_ && is_slot(request.place) &&
+         (request.flags & protocol::kRequestSpans) != 0;
+}
+
+bool SlotQueue::awaits_replies(const Outstanding* but) const {
+  constexpr size_t kLookedAtMax = 256;
+  uint32_t left = out_;
+  size_t looked_at = 0;
+  for (const Outstanding& request : requests_) {
+    if (left == 0 || ++looked_at > kLookedAtMax) break;
+    if (!request.out() || request.replica_read) continue;
+    if (&request != but && !(serving_ ? request.may_wait_long() : outlasts_attempt(request))) break;
+    --left;
+  }
+  return left > 0;
+}
+
+ClientSet SlotQueue::clients_of_earlier_attempts() const {
+  ClientSet clients;
+  if (out_ == 0) return clients;
+  for (const Outstanding& request : requests_) {
+    if (outlasts_attempt(request)) clients.insert(request.to.ticket.client);
+  }
+  return clients;
 }
 
 bool SlotQueue::would_overtake(const Outstanding& read) const {
@@ -171,7 +198,7 @@ protocol::Request SlotQueue::header(Place place, const Outstanding& request) con
   header.slot = is_slot(place) ? place : protocol::kNoSlot;
   header.db = request.db;
   header.flags = request.replica_read ? request.flags : request.flags & ~protocol::kRequestAnyMember;
-  if (request.is_write() && request.may_have_run)
+  if (request.may_have_written())
     header.flags |=
         request.misplaced && place != kRingPlace ? protocol::kOutcomeQuery : uint16_t{protocol::kRequestResent};
   if (place == kRingPlace) header.flags |= protocol::kRequestRing;

@@ -5,7 +5,8 @@
 // not come to an end: a bounce, a broken link, or an answer of an older epoch. It stays parked until its head has
 // answered a request that was sent after that. While the place is parked and nothing is in flight, the first request
 // alone is sent as a probe. When the probe is answered, all others follow in their order. They also follow if the head
-// keeps the probe waiting, and lets other clients pass it.
+// keeps the probe waiting, and lets other clients pass it. A transaction over several slots that was in flight at a
+// bounce does not delay the probe. Only its own client waits for it [clients-wait-apart].
 //
 // *Replica reads* are in flight at any member of the chain, also while the place is parked. They have no order
 // with requests of other clients. Reads of one client are ordered with its other requests, see order_constraint().
@@ -26,6 +27,7 @@
 
 #include <boost/intrusive/list.hpp>
 #include <boost/unordered/unordered_flat_map.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 #include "session/sender/outstanding.h"
 #include "session/sender/retry_timer.h"
@@ -35,6 +37,7 @@ namespace chainring::session {
 // The last request of each client in each place, so that nobody searches among the requests of a thousand clients. A
 // request that has been alone in its queue so far is left out, as most are in a sharded cluster.
 using LastRequests = boost::unordered_flat_map<std::pair<Place, ClientId>, Outstanding*>;
+using ClientSet = boost::unordered_flat_set<ClientId>;
 
 class alignas(64) SlotQueue {
  public:
@@ -133,13 +136,21 @@ class alignas(64) SlotQueue {
   [[nodiscard]] uint32_t replica_reads() const { return replica_reads_; }
   // When the write of that number came; nullopt once it is answered.
   [[nodiscard]] std::optional<Micros> came_at(uint64_t number) const;
-  [[nodiscard]] Outstanding* first_waiting();  // nullptr when all are in flight
+  [[nodiscard]] Outstanding* first_waiting(const ClientSet& but = {});  // nullptr when no other client has one
+  // Whether a parked place has to wait for a request in flight, other than `but`. This looks only at the front of the
+  // queue, and says yes when in doubt.
+  [[nodiscard]] bool awaits_replies(const Outstanding* but = nullptr) const;
+  // The clients with a transaction over several slots in flight from before the last bounce. Its leader may still send
+  // it back, and would not bounce a request of the present attempt for that. So these clients must send nothing, and
+  // the place must stay parked [client-order].
+  [[nodiscard]] ClientSet clients_of_earlier_attempts() const;
   // Whether a request that was sent under the present attempt has been answered: the head serves, although the place is
   // parked.
   [[nodiscard]] bool serving() const { return serving_; }
-  // Whether the place is parked, and only this request is in flight to the head, under the present attempt.
+  // Whether the place is parked, and waits only for this request, which is in flight under the present attempt.
   [[nodiscard]] bool is_probe(const Outstanding& request) const {
-    return parked_ && !serving_ && out_ == 1 && request.out() && !request.replica_read && request.attempt == attempt_;
+    return parked_ && !serving_ && request.out() && !request.replica_read && request.attempt == attempt_ &&
+           !awaits_replies(&request);
   }
 
   // The newest epoch of the slot that is known. A reply of an older epoch must not be used [lease-check].
@@ -158,6 +169,7 @@ class alignas(64) SlotQueue {
 
  private:
   void settle_number(Outstanding& request);
+  [[nodiscard]] bool outlasts_attempt(const Outstanding& request) const;
 
   Requests requests_;
   uint64_t next_number_ = 1;

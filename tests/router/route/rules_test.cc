@@ -222,6 +222,34 @@ TEST_CASE("Router: a parked slot goes on when its head has taken a transaction",
   CHECK(told(rig.requests(1)) == std::vector{concat(kTogether, " 2 a")});
 }
 
+TEST_CASE("Router: after a bounce, only its own client waits for a transaction in flight",
+          "[clients-wait-apart][client-order]") {
+  ServedByRules served(kBull);
+  Rig& rig = served.rig;
+  const ConnId moving = rig.connect();
+  std::string two_renames;
+  for (const char* const target : {"first", "second"})
+    protocol::append_request(two_renames, std::vector<std::string_view>{"RENAME", "q", target});
+  rig.send(moving, two_renames);
+  rig.request(served.client, {"SET", kRuledKey, "a"});
+  const auto sent = rig.requests(1);
+  REQUIRE(sent.size() == 3);
+  for (const size_t index : {1U, 2U}) rig.reply(1, sent[index].header.id, {}, 1, ReplyStatus::bounced);
+  rig.advance(20);
+  const auto probes = rig.requests(1);
+  REQUIRE(told(probes) == std::vector{concat(kTogether, " 3 a")});
+  rig.reply(1, probes[0].header.id, "+OK\r\n");
+  rig.request(served.client, {"SET", kRuledKey, "b"});
+  rig.advance(5);
+  const auto later = rig.requests(1);
+  REQUIRE(told(later) == std::vector{concat(kTogether, " 4 b")});
+  rig.reply(1, later[0].header.id, "+OK\r\n");
+  rig.reply(1, sent[0].header.id, {}, 1, ReplyStatus::bounced);
+  const auto again = rig.requests(1);
+  REQUIRE(again.size() == 2);
+  for (const size_t index : {0U, 1U}) CHECK(again[index].header.number == sent[index].header.number);
+}
+
 TEST_CASE("Router: a request whose keys have parted does not wait for the transactions of its former slot",
           "[rerouted-in-order][clients-wait-apart]") {
   ServedByRules served(kBull);
