@@ -37,6 +37,22 @@ struct ChannelRig : Rig {
 
 }  // namespace
 
+TEST_CASE("Router: before an upgrade is finished, it keeps the link to a head that has handed over", "[gap-closes]") {
+  Rig rig({.cluster_version = kDeliveryVersion - 1});
+  rig.publish(rig.table({1, 2}));
+  const ConnId listener = rig.connect();
+  rig.request(listener, {"SUBSCRIBE", "a"});
+  for (const MemberId member : {1U, 2U}) rig.know_listeners(member);
+  REQUIRE(rig.read(listener).starts_with("*3\r\n$9\r\nsubscribe"));
+  protocol::TableMessage handed_over = rig.table({1, 2}, 2);
+  for (protocol::TableRange& range : handed_over.ranges) range.chain = {2};
+  handed_over.members.front().state = protocol::MemberState::leaving;
+  rig.publish(handed_over);
+  REQUIRE(rig.link(1) != kNoConn);
+  rig.tell(1, protocol::Published{protocol::ChannelKind::channel, "a", "x"});
+  CHECK(rig.read(listener) == kHeard);
+}
+
 TEST_CASE("Router: with a lease it carries the messages of a channel by itself, until that is over",
           "[channel-order]") {
   ChannelRig rig;
