@@ -11,6 +11,8 @@ namespace {
 constexpr Micros kDialledAfterLeases = 3;  // all others have dialled a member that has held so many leases
 // After an absence, a member stays accused until the others have tried its address again.
 constexpr Micros kRedialledWithin = 2 * kMicrosPerSecond;
+// On a link that loses packets, TCP is silent for three seconds when it has to send a segment five times.
+constexpr Micros kLossyLinkStallsFor = 3 * kMicrosPerSecond;
 
 }  // namespace
 
@@ -187,6 +189,17 @@ bool LinkBook::counts(Accuser by, MemberId whom, Micros now) const {
   return leases_.standing(whom, now) != LeaseStanding::silent && (are_settled || is_inherited(by, whom, now));
 }
 
+// Whether a host other than the member's has had bad links to several hosts within kDoubtFor.
+bool LinkBook::is_other_host_in_trouble(MemberId member, Micros now) const {
+  std::string_view last;  // the troubles of a host are adjacent
+  for (const auto& [link, trouble] : troubles_) {
+    const std::string_view host = link.first.first;
+    if (host.empty() || link.second.first.empty() || now - trouble.at >= kDoubtFor) continue;
+    if (std::exchange(last, host) == host && host != witnesses_.host_of(member)) return true;
+  }
+  return false;
+}
+
 void LinkBook::add_dead_link(Accuser by, MemberId whom, Micros since, Micros now, Faults& faults) const {
   const Score of_accuser = score_of(by, now), of_accused = score_of({false, whom}, now);
   HostFault fault{whom, whom, since};
@@ -194,6 +207,9 @@ void LinkBook::add_dead_link(Accuser by, MemberId whom, Micros since, Micros now
     const size_t accusers = count_accusers(whom, now);
     if (of_accuser.troubled_hosts > accusers) return;  // the router itself is cut off
     fault.is_clear = of_accuser.troubled_hosts < accusers;
+    // The leader does not know where a router runs, so it may be on that other host [cut-off-router-named].
+    const bool is_alone = of_accused.silent_routers == 1 && of_accused.silent_hosts <= 1;
+    if (is_alone && now - since < kLossyLinkStallsFor && is_other_host_in_trouble(whom, now)) return;
   } else {
     fault.from = static_cast<MemberId>(by.id);
     fault.is_clear = of_accuser != of_accused ||

@@ -103,6 +103,7 @@ class LinkBook {
   [[nodiscard]] bool drops_large_packets(MemberId from, MemberId to) const;
   [[nodiscard]] bool is_inherited(Accuser by, MemberId whom, Micros now) const;
   [[nodiscard]] bool counts(Accuser by, MemberId whom, Micros now) const;
+  [[nodiscard]] bool is_other_host_in_trouble(MemberId member, Micros now) const;
   void add_dead_link(Accuser by, MemberId whom, Micros since, Micros now, Faults& faults) const;
   void add_other_times(MemberId witness, MemberId except, Figure figure, Micros now, std::vector<Micros>& times) const;
   [[nodiscard]] std::optional<HostFault> slowness_of(MemberId member, Figure figure, Micros now) const;

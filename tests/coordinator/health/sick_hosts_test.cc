@@ -311,6 +311,17 @@ TEST_CASE("SickHosts: a router's word counts, unless the router misses several h
   CHECK(f.out_after(kTroubleCountsFor) == Chain{2});
 }
 
+TEST_CASE("SickHosts: a single router has to accuse for longer while another host has bad links",
+          "[cut-off-router-named]") {
+  WitnessFixture f;
+  f.contact[{1, 2}] = f.contact[{1, 3}] = Contact::silent;
+  f.accused_by_router = {2};
+  f.pass(1);
+  f.contact.clear();  // The links of the first host fail only now and then.
+  CHECK(f.out_after(kDoubtFor - f.kLease).empty());
+  CHECK(f.out_after(2 * f.kLease) == Chain{2});
+}
+
 TEST_CASE("SickHosts: a second copy goes late, and never for one router alone", "[second-copy]") {
   WitnessFixture f(2);
   f.accused_by_router = {2};
