@@ -68,6 +68,15 @@ TEST_CASE_METHOD(LinkScene, "MemberLinks: an accusation outlasts the common chai
   CHECK(next_heartbeat().silent_members.empty());
 }
 
+TEST_CASE("MemberLinks: a member that cannot be dialled is accused if anything needs it", "[gray-failure]") {
+  LinkScene scene;
+  scene.pass(kSecond);
+  CHECK(scene.next_heartbeat().silent_members.empty());
+  scene.say(scene.client(), "SUBSCRIBE a");  // Like a transaction or a fetch, this needs a link but no record.
+  scene.pass(kSecond);
+  CHECK(scene.next_heartbeat().silent_members == std::vector<MemberId>{kOther, kThird});
+}
+
 TEST_CASE_METHOD(LinkScene, "MemberLinks: a thin link may take many leases for its large ping", "[thin-link]") {
   successor();
   const ConnId conn = next_connection();
