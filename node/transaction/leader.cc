@@ -339,16 +339,17 @@ void TransactionLeader::set_aside(Running& running) {
   if (Running* const next = queues_.set_aside(running)) make_due(*next);
 }
 
-// [group-apart]: nothing has run, and each member gets attempts of its own. They will wait for each other's keys.
-void TransactionLeader::break_up(Running& first, bool only_watchers) {
+// [group-apart]: nothing has run, and these members get attempts of their own. They will wait for each other's keys.
+void TransactionLeader::break_up(Running& first, Apart which) {
   // A group that has ended early has still sent the marks of the transactions that it left in the queue.
-  const std::vector<Running*> members = only_watchers ? GroupQueues::group_of(first) : first.group.members;
+  const std::vector<Running*> members = which == Apart::watchers ? GroupQueues::group_of(first) : first.group.members;
   end_attempt(first);
   for (Running* const member : members) {
-    if (!only_watchers || !member->transaction->marks.empty()) {
+    const bool is_earliest = member->position.earlier == nullptr;
+    if (which == Apart::watchers ? !member->transaction->marks.empty() : which == Apart::all || is_earliest) {
       member->may_join = false;
       ++member->conflicts;
-      if (member->position.earlier == nullptr) set_aside(*member);
+      if (is_earliest) set_aside(*member);
     }
     wait(*member, Cause::turn);
   }
@@ -360,8 +361,12 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
   const bool is_conflict = met_lock || failure.cause == Cause::expiry;
   if (met_lock) ++counts_.met_locks;
   if (is_conflict) ++running.conflicts;
-  if (running.group.is_shared && (!is_conflict || running.conflicts >= kGroupConflictsMax))
-    return break_up(running, failure.verdict == Verdict::changed);
+  if (running.group.is_shared && (!is_conflict || running.conflicts >= kGroupConflictsMax)) {
+    if (failure.verdict == Verdict::changed) return break_up(running, Apart::watchers);
+    // A link closes also when the group has crashed the other process, so then all run apart [crash-once].
+    const bool met_change = !is_conflict && failure.verdict == Verdict::moved && !failure.has_lost_link;
+    return break_up(running, met_change ? Apart::earliest : Apart::all);
+  }
   if (failure.verdict == Verdict::refused) {
     const bool is_in_doubt = running.scripts != nullptr && running.scripts->doubt_refusal();
     return is_in_doubt ? fail(running, {Verdict::moved}) : refuse(running, failure.error);
@@ -396,18 +401,19 @@ void TransactionLeader::refuse(Running& running, std::string_view error) {
 
 // ---- what happens besides -------------------------------------------------------------------------------------------
 
-void TransactionLeader::fail_if(const std::function<bool(const Attempt&)>& concerned) {
+void TransactionLeader::fail_if(const std::function<bool(const Attempt&)>& concerned, bool has_lost_link) {
   for (auto& [number, running] : running_) {
-    if (running.attempt != nullptr && concerned(*running.attempt)) fail(running, {Verdict::moved});
+    if (running.attempt != nullptr && concerned(*running.attempt))
+      fail(running, {.verdict = Verdict::moved, .has_lost_link = has_lost_link});
   }
 }
 
 void TransactionLeader::link_closed(ConnId link) {
-  fail_if([link](const Attempt& attempt) { return attempt.uses(link); });
+  fail_if([link](const Attempt& attempt) { return attempt.uses(link); }, true);
 }
 
 void TransactionLeader::follow_table(bool all) {
-  fail_if([&](const Attempt& attempt) { return all || !attempt.fits(view_.table); });
+  fail_if([&](const Attempt& attempt) { return all || !attempt.fits(view_.table); }, false);
   for (auto& [number, running] : running_) {
     if (running.attempt == nullptr && running.waiting.cause() == Cause::log) make_due(running);
   }

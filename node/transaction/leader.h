@@ -134,9 +134,10 @@ class TransactionLeader {
   void note_moves(Attempt& attempt);
   void answer(Running& running, std::string reply);  // of a transaction that has changed nothing
   void fail(Running& running, const Attempt::Failure& failure);
-  void break_up(Running& first, bool only_watchers = false);
+  enum class Apart : uint8_t { all, watchers, earliest };  // `earliest`: the first member of each client
+  void break_up(Running& first, Apart which = Apart::all);
   void set_aside(Running& running);
-  void fail_if(const std::function<bool(const Attempt&)>& concerned);
+  void fail_if(const std::function<bool(const Attempt&)>& concerned, bool has_lost_link);
   void end_attempt(Running& running, bool committed = false);
   void refuse(Running& running, std::string_view error);
   void forget(Running& running);  // destroys it

@@ -189,6 +189,18 @@ TEST_CASE("Groups: the transactions of one connection commit together, in their 
   CHECK(std::ranges::count(scene.caller(0).replies, ":2\r\n") == 300);
 }
 
+TEST_CASE("Groups: a pipeline that has met an unavailable slot goes on together", "[group-commit]") {
+  GroupScene scene(1);
+  const std::string far = scene.far_key();
+  scene.world().kill(scene.member(far, 0));
+  scene.world().run_until(scene.world().now() + 4 * GroupScene::kDelay);
+  scene.send(0, Commands(40, {"MSET", "tag", "1", far, "1"}));
+  scene.wait([&] { return !scene.caller(0).replies.empty(); });
+  const Micros first_reply_at = scene.world().now();
+  CHECK(scene.last_reply(0) == "+OK\r\n");
+  CHECK(scene.world().now() - first_reply_at < 40 * GroupScene::kDelay);
+}
+
 // In each of the next scenes, the transaction of client 0 is in flight while the others arrive. So these form a group.
 
 TEST_CASE("Groups: each member runs once, whenever its leader dies", "[group-decision]") {
