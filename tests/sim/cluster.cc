@@ -229,6 +229,7 @@ Cluster::Cluster(const ClusterPlan& plan)
     const bool has_lost_its_place = may_lose_its_place && failed_with(ErrorCode::unavailable);
     // The second process took the name over while the node was away, so the node is refused when it comes back.
     const bool has_lost_its_name = may_lose_its_name && failed_with(ErrorCode::already_exists);
+    if (has_lost_its_place && restarts_.is_stopping()) return;  // A supervisor does not restart what it is stopping.
     if (has_lost_its_place || has_lost_its_name) return fault_injector_.on_node_end(host);
     if (fault_injector_.ended_by_its_disk(host)) return;
     if (!fault_injector_.ended_as_asked(host) || !outcome.ok()) {

@@ -17,6 +17,7 @@ class Restarts {
   void ask_to_end(const std::vector<HostId>& hosts, Micros spread);  // each within `spread`
   // Instead of stop(): the power of each of these hosts fails within `spread`, which is above 0.
   void cut_power(std::vector<HostId> hosts, Micros spread);
+  [[nodiscard]] bool is_stopping() const { return is_stopping_; }
   [[nodiscard]] bool has_stopped() const;
   // `with_faults`: a disk may be spoilt, and the power may fail. REQUIRES for that: all slots were served since the
   // start before.
