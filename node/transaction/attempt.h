@@ -50,7 +50,7 @@ class Attempt {
     protocol::Vote::Verdict verdict;
     std::string error = {};
     Cause cause = Cause::change;  // what the transaction waits for, if the verdict lets it try again
-    bool has_lost_link = false;
+    bool has_lost_link = false;   // to a participant, which may have crashed
   };
 
   // The keys that may still be in their previous slots [key-moves-once].

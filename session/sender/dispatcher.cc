@@ -392,7 +392,8 @@ void Dispatcher::run_again(SlotQueue& queue, Outstanding& request, Micros now) {
   const ClientSet staying = queue.clients_of_earlier_attempts();
   if (!staying.empty()) next_retry_ = std::min(next_retry_, now + RetryTimer::kFirst);  // for new requests
   Outstanding* const first = queue.first_waiting(staying);
-  if (first == nullptr) return staying.empty() ? queues_.unpark(queue) : void();
+  if (first == nullptr && staying.empty()) queues_.unpark(queue);
+  if (first == nullptr) return;
   Lane* const lane = lanes_.lane(queues_.place_of(queue));
   if (lane == nullptr || !lane->open() || queue.must_wait(*first)) return;
   for (Outstanding& request : queue.requests()) {
