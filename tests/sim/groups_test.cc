@@ -190,8 +190,11 @@ TEST_CASE("Groups: the transactions of one connection commit together, in their 
 }
 
 TEST_CASE("Groups: a pipeline that has met an unavailable slot goes on together", "[group-commit]") {
-  GroupScene scene(1);
-  const std::string far = scene.far_key();
+  GroupScene scene(1, 4);
+  // The leader's own chain must not change, because it would then send all requests back.
+  const auto own_chain = scene.chain("tag");
+  std::string far = scene.fresh();
+  while (std::ranges::count(own_chain, scene.chain(far).front()) > 0) far = scene.fresh();
   scene.world().kill(scene.member(far, 0));
   scene.world().run_until(scene.world().now() + 4 * GroupScene::kDelay);
   scene.send(0, Commands(40, {"MSET", "tag", "1", far, "1"}));
