@@ -124,8 +124,9 @@ std::vector<MemberId> MemberLinks::silent_members() {
   for (const auto& [member, link] : links_) {
     const bool stays_bad = !link->up() && (link->is_stalled() || before.contains(member));
     // A transaction or a move of keys may need the link although no record waits for it.
-    const bool is_needed = asked_for_.contains(member) || store_.chains().membership().waits_for(member);
-    if (stays_bad || (is_needed && link->silent(view_.now.mono, view_.lease_length()))) accused_.insert(member);
+    if (stays_bad || (link->silent(view_.now.mono, view_.lease_length()) &&
+                      (asked_for_.contains(member) || store_.chains().membership().waits_for(member))))
+      accused_.insert(member);
   }
   return {accused_.begin(), accused_.end()};
 }
