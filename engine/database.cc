@@ -323,6 +323,8 @@ void Database::note_use(Slot slot, std::string_view key, uint8_t db) {
 
 uint64_t Database::garbage_bytes() const { return state_->store.garbage_bytes(); }
 
+uint64_t Database::freeable_bytes() const { return state_->store.freeable_bytes(); }
+
 uint64_t Database::settled_bytes() const {
   const KeyStore& store = state_->store;
   return store.memory_bytes() - store.garbage_bytes() - store.in_flight_bytes();

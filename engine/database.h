@@ -235,6 +235,8 @@ class Database {
   void note_use(Slot slot, std::string_view key, uint8_t db);
   // How much of memory_bytes() free_some() will free.
   [[nodiscard]] uint64_t garbage_bytes() const;
+  // The part of that which it can free now. The rest comes back if a command in flight is rolled back.
+  [[nodiscard]] uint64_t freeable_bytes() const;
 
   // memory_bytes() without garbage, and without notes, guests and the traces of moved keys.
   [[nodiscard]] uint64_t settled_bytes() const;

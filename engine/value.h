@@ -88,7 +88,8 @@ struct TypeOps {
   Stated<void (*)(Place& place, const Op& op, KeyOps& out)> pass_on;
   uint64_t (&elements)(const Value& value);
   uint64_t (&bytes)(const Value& value);  // of memory, in O(1)
-  // Frees about `elements_max` elements, and the value itself when none is left. Returns their number.
+  // Frees about `elements_max` elements, and the value itself when none is left. Returns their number. From then on,
+  // only this and `bytes` may be called.
   size_t (&free_some)(Value& value, size_t elements_max);
   Value (&clone)(const ValueContext& context, const Value& value);
   // The same for equal contents, whatever their encoding and their history.

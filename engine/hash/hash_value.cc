@@ -338,7 +338,10 @@ size_t HashValue::free_some(Value& value, size_t fields_max) {
   auto* fields = static_cast<HashFields*>(value.data);
   std::vector<HashField*> taken;
   fields->table.take_some(fields_max, taken);
-  for (HashField* field : taken) HashField::destroy(field);
+  for (HashField* field : taken) {
+    fields->field_bytes -= field->memory_bytes();
+    HashField::destroy(field);
+  }
   if (fields->table.size() > 0) return taken.size();
   delete fields;
   value.data = nullptr;

@@ -1,6 +1,7 @@
 #include "engine/keyspace/garbage.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "base/load_ahead.h"
@@ -26,18 +27,18 @@ void Garbage::add(Entry* entry) {
   if (snapshots_ != nullptr && snapshots_->take_if_pinned(entry)) return;
   if (entry->elements() <= kElementsFreedAtOnceMax) return Entry::destroy(entry);
   items_.push_back({nullptr, entry, entry->memory_bytes()});
-  bytes_ += items_.back().bytes;
+  queued_bytes_ += items_.back().bytes;
 }
 
 void Garbage::add(HashTable<Entry>& table, uint64_t hash_seed, uint64_t bytes) {
   items_.push_back({std::make_unique<HashTable<Entry>>(hash_seed), nullptr, bytes});
   table.move_to(*items_.back().table);
-  bytes_ += bytes;
+  queued_bytes_ += bytes;
 }
 
 void Garbage::add(std::function<bool()> free_part, uint64_t bytes) {
   items_.push_back({nullptr, nullptr, bytes, std::move(free_part)});
-  bytes_ += bytes;
+  queued_bytes_ += bytes;
 }
 
 bool Garbage::free_some(size_t elements_max) {
@@ -48,13 +49,22 @@ bool Garbage::free_some(size_t elements_max) {
       freed += kElementsPerFreedPart;
       if (first.free_part()) continue;
     } else {
-      freed += first.entry != nullptr ? Entry::free_some(first.entry, left) : free_some_of_table(first, left);
+      freed += first.entry != nullptr ? free_some_of_value(first, left) : free_some_of_table(first, left);
     }
     if (first.entry != nullptr || (first.table != nullptr && first.table->size() != 0)) continue;
-    bytes_ -= first.bytes;
+    queued_bytes_ -= first.bytes;
     items_.pop_front();
   }
   return !items_.empty();
+}
+
+size_t Garbage::free_some_of_value(Item& item, size_t elements_max) {
+  const size_t freed = Entry::free_some(item.entry, elements_max);
+  if (item.entry != nullptr) {  // [freed-in-steps]
+    const uint64_t left = item.entry->memory_bytes();
+    queued_bytes_ -= std::exchange(item.bytes, left) - left;
+  }
+  return freed;
 }
 
 size_t Garbage::free_some_of_table(Item& item, size_t elements_max) {
@@ -66,7 +76,7 @@ size_t Garbage::free_some_of_table(Item& item, size_t elements_max) {
     freed += std::min(entry->elements(), kElementsFreedAtOnceMax);
     const uint64_t bytes = entry->memory_bytes();  // it is freed now, or counted on its own [freed-in-steps]
     item.bytes -= bytes;
-    bytes_ -= bytes;
+    queued_bytes_ -= bytes;
     add(entry);
   }
   return freed;

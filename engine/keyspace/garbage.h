@@ -34,9 +34,10 @@ class Garbage {
   bool free_some(size_t elements_max);
 
   // An undo log keeps deleted keys until it is rolled back or dropped. They count as garbage meanwhile.
-  void count_kept(uint64_t bytes) { bytes_ += bytes; }
-  void uncount_kept(uint64_t bytes) { bytes_ -= bytes; }
-  [[nodiscard]] uint64_t bytes() const { return bytes_; }
+  void count_kept(uint64_t bytes) { kept_bytes_ += bytes; }
+  void uncount_kept(uint64_t bytes) { kept_bytes_ -= bytes; }
+  [[nodiscard]] uint64_t bytes() const { return queued_bytes_ + kept_bytes_; }
+  [[nodiscard]] uint64_t queued_bytes() const { return queued_bytes_; }  // what free_some() can free now
 
  private:
   struct Item {
@@ -46,10 +47,13 @@ class Garbage {
     std::function<bool()> free_part = {};
   };
 
-  size_t free_some_of_table(Item& item, size_t elements_max);  // returns how many it has freed
+  // Both return how many they have freed.
+  size_t free_some_of_value(Item& item, size_t elements_max);
+  size_t free_some_of_table(Item& item, size_t elements_max);
 
   std::deque<Item> items_;
-  uint64_t bytes_ = 0;
+  uint64_t queued_bytes_ = 0;
+  uint64_t kept_bytes_ = 0;
   Snapshots* snapshots_ = nullptr;
 };
 

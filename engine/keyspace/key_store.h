@@ -208,6 +208,7 @@ class KeyStore {
   [[nodiscard]] uint64_t note_changes() const { return note_changes_; }
   // What memory_bytes() counts of keys and elements that are gone.
   [[nodiscard]] uint64_t garbage_bytes() const { return garbage_.bytes(); }
+  [[nodiscard]] uint64_t freeable_bytes() const { return garbage_.queued_bytes(); }
 
  private:
   using OtherKeyspaces = std::array<std::unique_ptr<Keyspace>, kKeyspaceCount - 1>;  // made on first use

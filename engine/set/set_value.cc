@@ -209,7 +209,10 @@ size_t SetValue::free_some(Value& value, size_t members_max) {
     auto* table = static_cast<SetTable*>(value.data);
     std::vector<SetMember*> taken;
     table->members.take_some(members_max, taken);
-    for (SetMember* member : taken) SetMember::destroy(member);
+    for (SetMember* member : taken) {
+      table->member_bytes -= member->memory_bytes();
+      SetMember::destroy(member);
+    }
     if (table->members.size() > 0) return taken.size();
     delete table;
     value.data = nullptr;

@@ -91,7 +91,10 @@ size_t LargeZset::free_some(size_t items_max) {
   if (tree_.free_some(items_max / ScoreTree::Leaf::kEntries + 1)) return items_max;
   std::vector<ZsetItem*> items;
   table_.take_some(items_max, items);
-  for (ZsetItem* item : items) ZsetItem::destroy(item);
+  for (ZsetItem* item : items) {
+    item_bytes_ -= item->memory_bytes();
+    ZsetItem::destroy(item);
+  }
   return items.size();
 }
 

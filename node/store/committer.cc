@@ -25,7 +25,9 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
     record.answered_below = requested.answered_below;
     // Messages leave from here, so the answer does, too, behind them [channel-order].
     const bool publishes = ops.noted(engine::Ops::kMessage);
-    const bool by_tail = requested.tail_answers && !publishes && !reply.empty();
+    // The same if a member is short of memory. The next write must find that a deletion has helped [deleted-is-free].
+    const bool by_tail = requested.tail_answers && !publishes && !reply.empty() &&
+                         !chains_.acknowledgements().pressure_behind(requested.slot);
     if (by_tail) record.request = requested.to.request;
     record.came_at = requested.to.came_at;
     record.time = time;

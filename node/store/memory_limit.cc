@@ -32,10 +32,12 @@ constexpr size_t kKeptSlotsDroppedPerTurnMax = 1024;
 // A dictionary takes 0.1 MiB, which a small cache has a better use for.
 constexpr uint64_t kCompressedCacheMin = 4 << 20;
 // Freeing a very large value has pauses, which leave processor time to other processes on the host.
-constexpr size_t kFreedKeysPerTurnMax = 400;
-// In each turn, an outdated copy has to lose more keys than its replacement brings.
-constexpr size_t kFreedKeysOfLearnerMax = 4000;
+constexpr size_t kFreedKeysPerStep = 400;
 constexpr Micros kFreeInterval = kMicrosPerMilli / 2;
+// Freed elements are scattered, so their pages can hold other sizes only when nearly all are gone. Freeing therefore
+// has to be so many times as fast as storing, and a turn takes up to so many steps for that [deleted-is-free].
+constexpr uint64_t kFreedBytesPerStoredByte = 8;
+constexpr size_t kFreeingStepsPerTurnMax = 256;
 
 // The part that is free near the limit is for writes that are on their way. The member is not near any more when twice
 // as much is free, so that small changes around the bound are not reported each time.
@@ -293,13 +295,14 @@ void MemoryLimit::check(Micros now) {
   }
   if (evicts()) return check_evicting(now);
   need_ = MemoryNeed::none;
-  check_stages(needed_bytes(), database_ ? database_->garbage_bytes() : 0, now);
+  check_stages(needed_bytes(), lasting_bytes(), now);
 }
 
-// Stops first copies and then writes, as the bytes that cannot be evicted come near the limit.
-void MemoryLimit::check_stages(uint64_t bytes, uint64_t garbage, Micros now) {
+// Stops first copies and then writes, as the bytes that cannot be evicted come near the limit. Copies can wait for
+// memory that is being freed. Writes cannot, so only the `lasting` bytes count for them [deleted-is-free].
+void MemoryLimit::check_stages(uint64_t bytes, uint64_t lasting, Micros now) {
   Acknowledgements& told = chains_.acknowledgements();
-  told.set_near_limit(is_near_limit(bytes, max_, told.near_limit()));
+  told.set_near_limit(is_near_limit(lasting, max_, told.near_limit()));
   const uint64_t allowance = max_ == 0 ? 0 : allowance_for_copies();
   const bool rescues = allowance > 0 || (max_ != 0 && lacks_former_slots(bytes)) || chains_.learner().rescues() ||
                        chains_.learner().returns() || chains_.learner().learns_all_keys();
@@ -308,9 +311,7 @@ void MemoryLimit::check_stages(uint64_t bytes, uint64_t garbage, Micros now) {
   // There are no other keys for whose writes the leader would have to keep memory free [whole-copy-fits].
   if (room_ == protocol::CopyRoom::own && chains_.learner().learns_all_keys()) room_ = protocol::CopyRoom::any;
   if (room_ != protocol::CopyRoom::none) return chains_.learner().set_room(Learner::Room::enough);
-  // What is deleted now is free a little later.
-  const uint64_t kept = bytes - garbage;
-  const bool complete_fit = rescues || chains_.learner().has_room() || !is_near_limit(kept, max_, false);
+  const bool complete_fit = rescues || chains_.learner().has_room() || !is_near_limit(lasting, max_, false);
   chains_.learner().set_room(complete_fit ? Learner::Room::for_complete : Learner::Room::none);
 }
 
@@ -321,7 +322,8 @@ void MemoryLimit::check_evicting(Micros now) {
   const bool is_exhausted = need_ == MemoryNeed::refuse && !chains_.learner().has_outdated();
   if (keeps()) {  // [kept-fits]
     const uint64_t of_senders = chains_.senders().bytes() - chains_.senders().answer_bytes();
-    return check_stages(!is_exhausted ? kept_bytes() + of_senders : max_, 0, now);
+    const uint64_t bytes = !is_exhausted ? kept_bytes() + of_senders : max_;
+    return check_stages(bytes, bytes, now);
   }
   chains_.acknowledgements().set_near_limit(false);
   const bool fits = copy_room_.update(is_exhausted ? max_ : 0, max_, now) == protocol::CopyRoom::any;
@@ -330,11 +332,16 @@ void MemoryLimit::check_evicting(Micros now) {
 }
 
 void MemoryLimit::free_some(Micros now) {
-  const bool in_haste = is_full();
+  const uint64_t before = needed_bytes();
+  const bool in_haste = max_ != 0 && before > max_;
   if (now < free_at_ && !in_haste) return;
-  const bool makes_room_for_copy = in_haste && chains_.learner().learns();
-  freeing_goes_on_ =
-      database_ && database_->free_some(makes_room_for_copy ? kFreedKeysOfLearnerMax : kFreedKeysPerTurnMax);
+  const uint64_t stored = freeing_goes_on_ ? before - std::min(before, needed_after_freeing_) : 0;
+  size_t steps = 0;
+  do {
+    freeing_goes_on_ = database_ && database_->free_some(kFreedKeysPerStep);
+    needed_after_freeing_ = needed_bytes();
+  } while (freeing_goes_on_ && stored > 0 && ++steps < kFreeingStepsPerTurnMax &&
+           needed_after_freeing_ + kFreedBytesPerStoredByte * stored > before);
   free_at_ = now + (freeing_goes_on_ && !in_haste ? kFreeInterval : 0);
 }
 

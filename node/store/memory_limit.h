@@ -151,14 +151,15 @@ class MemoryLimit {
   // Whether eviction and the calls below need every turn. Far from the limit, every heartbeat is enough.
   [[nodiscard]] bool needs_watching(uint64_t used) const {
     return (max_ != 0 && used > max_ / 2) || evicts() || member_levels_.any() ||
-           (database_ && database_->garbage_bytes() != 0);
+           chains_.acknowledgements().near_limit() || (database_ && database_->garbage_bytes() != 0);
   }
 
   // Under `noeviction`, this member's acknowledgements say when it is near the limit, and the heads of its slots then
   // refuse writes that need memory. Long before that, copies of slots that are not served here yet wait (CopyRoom).
   void check(Micros now);
   [[nodiscard]] protocol::CopyRoom copy_room() const { return room_; }  // as of check()
-  // Frees some memory of what was dropped or flushed. Call it again at next_freeing().
+  // Frees some memory of what was dropped or flushed. The more was stored since the last call, the more it frees.
+  // Call it again at next_freeing().
   void free_some(Micros now);
   [[nodiscard]] Micros next_freeing(Micros now) const { return freeing_goes_on_ ? std::max(now, free_at_) : kNever; }
 
@@ -168,7 +169,9 @@ class MemoryLimit {
 
   void decide_backpressure();
   [[nodiscard]] uint64_t needed_bytes() const;  // what counts under `noeviction`
-  [[nodiscard]] bool is_full() const { return max_ != 0 && used_bytes() > max_ && needed_bytes() > max_; }
+  // The same without what is being freed. Only this makes a member refuse writes [deleted-is-free].
+  [[nodiscard]] uint64_t lasting_bytes() const { return database_ ? needed_bytes() - database_->freeable_bytes() : 0; }
+  [[nodiscard]] bool is_full() const { return max_ != 0 && used_bytes() > max_ && lasting_bytes() > max_; }
   [[nodiscard]] bool is_short(Slot slot) const { return is_full() || chains_.acknowledgements().pressure_behind(slot); }
   [[nodiscard]] bool fits(Slot slot, uint64_t bytes) const;
   [[nodiscard]] bool allows_compression() const;
@@ -178,7 +181,7 @@ class MemoryLimit {
   [[nodiscard]] protocol::MemoryNeed need() const;
   [[nodiscard]] bool lacks_former_slots(uint64_t bytes);
   void check_evicting(Micros now);
-  void check_stages(uint64_t bytes, uint64_t garbage, Micros now);
+  void check_stages(uint64_t bytes, uint64_t lasting, Micros now);
   void limit_backlog();
   void limit_kept_copies();
 
@@ -208,6 +211,7 @@ class MemoryLimit {
   bool may_evict_ = false;
   bool freeing_goes_on_ = false;
   Micros free_at_ = 0;  // at the earliest
+  uint64_t needed_after_freeing_ = 0;
 };
 
 }  // namespace chainring::node

@@ -44,6 +44,24 @@ TEST_CASE_METHOD(LargeSlot, "Database.free_some: the freed part of a flushed tab
   CHECK(database.garbage_bytes() == 0);
 }
 
+TEST_CASE_METHOD(Session, "Database.free_some: the freed part of a large value counts as free", "[freed-in-steps]") {
+  const std::string_view command = GENERATE("rpush", "sadd", "hset", "zadd", "xadd");
+  CAPTURE(command);
+  for (int i = 0; i < 10'000; ++i) {
+    const std::string number = concat(i + 1);
+    const std::string text = number + std::string(200, 'x');
+    const std::string reply =
+        command == "xadd" ? Run({command, "key", number, "field", text}) : Run({command, "key", number, text});
+    REQUIRE_FALSE(reply.starts_with('-'));
+  }
+  const uint64_t full = database.memory_bytes();
+  Run({"del", "key"});
+  uint64_t before_last_step = full;
+  while (database.free_some(400)) before_last_step = database.freeable_bytes();
+  CHECK(before_last_step < full / 4);
+  CHECK(database.garbage_bytes() == 0);
+}
+
 TEST_CASE_METHOD(LargeSlot, "Database.copy_usage: a moved key keeps its idle time", "[usage-travels]") {
   now += 50'000;
   database.note_time(now);

@@ -571,6 +571,45 @@ TEST_CASE("Node: remembered replies count against maxmemory only beyond half of 
   CHECK(scene.say(client, "SET a 1") == "+OK\r\n");
 }
 
+TEST_CASE("Node: a full node takes writes right after a deletion, and frees faster than it stores",
+          "[deleted-is-free]") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId client = scene.client();
+  for (int batch = 0; batch < 500; ++batch) {
+    std::string command = "SADD large";
+    for (int i = 0; i < 200; ++i) command += concat(' ', batch, ':', i);
+    REQUIRE(scene.say(client, command) == ":200\r\n");
+  }
+  const node::MemoryLimit& memory = scene.node.store().memory;
+  const uint64_t full = memory.used_bytes();
+  REQUIRE(scene.say(client, concat("CONFIG SET maxmemory ", full - 1000)) == "+OK\r\n");
+  REQUIRE(scene.say(client, "SET a 1").starts_with("-OOM "));
+  REQUIRE(scene.say(client, "DEL large") == ":1\r\n");
+  const uint64_t value_bytes = full / 32;
+  CHECK(scene.say(client, concat("SETRANGE new ", value_bytes - 1, " x")) == concat(':', value_bytes, "\r\n"));
+  scene.advance(kMicrosPerMilli);
+  CHECK(memory.used_bytes() < full - 6 * value_bytes);
+  CHECK(memory.used_bytes() > full / 2);  // the rest of the set is freed later
+}
+
+TEST_CASE("Node: the head answers a deletion while a member is short of memory", "[deleted-is-free]") {
+  Scene scene;
+  scene.serve({kSelf, kOther});
+  const ConnId router = scene.router();
+  const ConnId successor = scene.successor();
+  const Slot slot = protocol::slot_of("a");
+  const auto acknowledge = [&](Sequence record, bool is_short) {
+    scene.send(successor, protocol::FrameType::ack, protocol::Ack{{{slot, 1, record, is_short}}});
+  };
+  scene.ask(router, 1, {"SET", "a", "1"}, 1);
+  acknowledge(1, true);
+  CHECK(scene.replies(router).empty());  // the tail has answered
+  scene.ask(router, 2, {"DEL", "a"}, 2);
+  acknowledge(2, false);
+  CHECK(scene.replies(router) == Said{"2 0 1 :1\r\n"});
+}
+
 TEST_CASE("Node: accuses a successor that is silent for a lease while it owes an acknowledgement", "[gray-failure]") {
   Scene scene;
   scene.serve({kSelf, kOther});
