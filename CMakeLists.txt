@@ -60,9 +60,16 @@ if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_SYSTEM_PROCES
 endif()
 
 # g++ need not collect its garbage in the first gigabyte. Beyond that it collects often, so that large units fit into
-# memory. It also need not compile calls of std::move and std::forward.
+# 2 GB, unless the machine has 4 GB for each core. It also need not compile calls of std::move and std::forward.
 if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  add_compile_options(--param=ggc-min-heapsize=819200 --param=ggc-min-expand=40 -ffold-simple-inlines)
+  cmake_host_system_information(RESULT memory_mb QUERY TOTAL_PHYSICAL_MEMORY)
+  cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+  math(EXPR ample_mb "3600 * ${cores}")  # the kernel keeps a part for itself
+  set(growth_percent 40)
+  if(memory_mb GREATER ample_mb AND NOT CHAINRING_PROFILE AND NOT CHAINRING_SANITIZE)
+    set(growth_percent 100)
+  endif()
+  add_compile_options(--param=ggc-min-heapsize=819200 --param=ggc-min-expand=${growth_percent} -ffold-simple-inlines)
 endif()
 
 # A compiler that we have not tried may have new warnings, and these must not keep anybody from building. So no preset
