@@ -585,7 +585,9 @@ TEST_CASE("Node: a full node takes writes right after a deletion, and frees fast
   const uint64_t full = memory.used_bytes();
   REQUIRE(scene.say(client, concat("CONFIG SET maxmemory ", full - 1000)) == "+OK\r\n");
   REQUIRE(scene.say(client, "SET a 1").starts_with("-OOM "));
+  REQUIRE(memory.refuses_writes());
   REQUIRE(scene.say(client, "DEL large") == ":1\r\n");
+  CHECK_FALSE(memory.refuses_writes());  // the heads of its other slots would follow that
   const uint64_t value_bytes = full / 32;
   CHECK(scene.say(client, concat("SETRANGE new ", value_bytes - 1, " x")) == concat(':', value_bytes, "\r\n"));
   scene.advance(kMicrosPerMilli);
