@@ -22,6 +22,11 @@ if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_SANIT
   # g++ 12 then sees overflows that cannot happen, where a long std::string is moved.
   set(CHAINRING_OPTIONS_hottest --param=inline-unit-growth=120 -Wno-array-bounds -Wno-stringop-overflow
                                 -Wno-stringop-overread)
+  if(CHAINRING_OPTIONS_warm)
+    # These passes take a tenth of the time of a large unit. Without them, g++ guesses wrong about uninitialized values.
+    list(APPEND CHAINRING_OPTIONS_warm -fno-inline-functions-called-once -fno-ipa-modref -fno-tree-pta
+                                       -Wno-maybe-uninitialized)
+  endif()
 endif()
 
 # chainring_precompile(<level> [<more headers>]). Each level needs its own, because the options have to be the same.
