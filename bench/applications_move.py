@@ -30,6 +30,7 @@ from tables import markdown, number, with_legend
 from zones import connect, enter_namespaces
 
 MOVED, RULED = "the cluster that moves the keys", "the cluster that had the rule"
+NODES_MIN = 4  # Where every node holds every key, the cluster suggests `sharding no` instead of a rule.
 BEFORE_SECONDS = 3
 PROBE_PAUSE_SECONDS = 0.01
 MEMORY_SCALE = 4  # No rule is suggested for a queue that takes a large part of a node's memory.
@@ -137,7 +138,7 @@ def command_line() -> argparse.ArgumentParser:
     parser.add_argument("--workers", type=servers.positive, default=4, help="of the application (default: %(default)s)")
     parser.add_argument("--seconds", type=servers.positive, default=11,
                         help="for the comparison after the move (default: %(default)s)")
-    parser.add_argument("--nodes", type=int, choices=range(3, NODES_MAX + 1), default=3, metavar="N",
+    parser.add_argument("--nodes", type=int, choices=range(NODES_MIN, NODES_MAX + 1), default=NODES_MIN, metavar="N",
                         help="each on its own host (default: %(default)s)")
     add_write_option(parser)
     parser.set_defaults(delay_ms=0.5, router_workers=1, local_router=False, no_rules=False)
