@@ -129,7 +129,7 @@ void Attempt::claim(Locking locking, std::span<const KnownKeys* const> keys, std
       std::ranges::sort(step.hashes);
       step.hashes.erase(std::unique(step.hashes.begin(), step.hashes.end()), step.hashes.end());
     }
-    step.may_wait = locking == Locking::in_order;
+    step.may_wait = may_wait_ && locking == Locking::in_order;
     if (step.kind == Step::Kind::lock_all) {
       step.last = keys.front()->spared;
     } else if (passes_flushes_ && step.args.empty() && step.slot != protocol::kLockPart) {
@@ -246,7 +246,7 @@ protocol::StepResult Attempt::take(Ticket ticket) {
 }
 
 protocol::StepResult Attempt::call(Step step) {
-  step.may_wait = lock_order(step.slot) > highest_;
+  step.may_wait = may_wait_ && lock_order(step.slot) > highest_;
   return take(send(std::move(step)));
 }
 

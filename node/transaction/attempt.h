@@ -102,6 +102,8 @@ class Attempt {
   [[nodiscard]] std::string name_draft() { return draft_name(id_, ++last_ticket_); }
   // Its claims wait for no flush. The attempt then fails at the first step in a database that is being flushed.
   void pass_flushes() { passes_flushes_ = cluster_version() >= kDeliveryVersion; }
+  // Every locked key ends the attempt, also where the order of the slots would allow it to wait.
+  void never_wait() { may_wait_ = false; }
   [[nodiscard]] Moves& moves() { return moves_; }
   void note_all_slots() { known_->all_slots = true; }
   // Whether the leader's own slot has all keys. They stay there while this attempt claims the whole slot [one-redis].
@@ -216,6 +218,7 @@ class Attempt {
   bool records_ = false;
   bool prepared_ = false;
   bool passes_flushes_ = false;
+  bool may_wait_ = true;
   std::vector<Slot> recorded_;
   Micros waits_since_ = kNever;
   std::optional<Failure> failure_;

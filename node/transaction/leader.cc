@@ -378,6 +378,7 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
     answer(running, std::move(null));
     return forget(running);
   }
+  if (met_lock && running.is_sweep_of_several_keys()) running.keep_half_of_keys();
   if (!is_conflict || running.conflicts >= kGroupConflictsMax) set_aside(running);
   if (rule_for(failure.cause).kind != WaitKind::outage) running.waiting.end(WaitKind::outage);
   // The router may be near its time-out already, and has to wait for MISCONF [log-brakes].

@@ -49,6 +49,17 @@ struct LedTransaction {
     return payload.size() + (was_held ? kLongReplyBytes : 0);
   }
 
+  // Such a sweep would hold up the clients of its other keys while it waits for one [sweeps-yield].
+  [[nodiscard]] bool is_sweep_of_several_keys() const {
+    return purpose == Purpose::sweep && transaction && transaction->commands.front().args.size() > 2;
+  }
+  // A later walk finds the other half. REQUIRES: is_sweep_of_several_keys(), and it has no attempt.
+  void keep_half_of_keys() {
+    std::vector<std::string_view>& args = transaction->commands.front().args;
+    args.resize(1 + (args.size() - 1) / 2);
+    known = {};
+  }
+
   // Only GroupQueues changes these.
   struct Position {
     GroupQueue* queue = nullptr;

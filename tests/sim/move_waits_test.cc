@@ -85,6 +85,26 @@ TEST_CASE("Move: a large key is read while it moves, and other keys pass it", "[
   CHECK(scene.ask(0, {read, {"ZINCRBY", "app:board", "1", "player-7"}, read}).value().text == "8");
 }
 
+TEST_CASE("Move: a sweep holds up no key while a transaction has claimed another one", "[sweeps-yield]") {
+  constexpr int kClaimed = 40;
+  SlowCopyScene scene;
+  Command slow = {"ZUNIONSTORE", "sum", concat(kClaimed + 1), "app:board"};
+  for (int i = 0; i < kClaimed; ++i) {
+    slow.push_back(concat("app:set:", i));
+    scene.ask(0, {{"ZADD", slow.back(), "1", "player-7"}});
+  }
+  const PipelineCaller& claimer = scene.begin(1, {slow});
+  scene.begin_move();
+  scene.wait_for_draft();
+  scene.pass_ms(200);
+  std::vector<Command> writes(MoveScene::kJobs);
+  for (int i = 0; i < MoveScene::kJobs; ++i) writes[i] = {"SET", concat("app:", i), "new"};
+  CHECK(scene.ask(0, writes).value().text == "OK");
+  CHECK(scene.draft_bytes() > 0);
+  CHECK(scene.reply_of(claimer).integer == SlowCopyScene::kMembers);
+  scene.end_move();
+}
+
 TEST_CASE("Move: no request fails however long its key is copied", "[copies-renew-waits]") {
   SlowCopyScene scene(75'000);
   const Millis timeout = Settings(kNodeRole).number(Setting::request_timeout_ms);
