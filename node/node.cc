@@ -56,7 +56,10 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
     view_.lease.check_for_step(view_.now, now, view_.settings.number(Setting::heartbeat_ms) * kMicrosPerMilli);
   view_.now = now;
   agenda_.begin_turn(now.mono);
-  if (std::exchange(was_serving_, view_.serving()) != view_.serving()) agenda_.wake_all();
+  if (std::exchange(was_serving_, view_.serving()) != view_.serving()) {
+    if (!was_serving_) view_.note_lapse();
+    agenda_.wake_all();
+  }
   view_.quarantine.begin_turn(now.mono);
   store_.chains().note_time(now.mono);
   if (!now.is_repeated) store_.statistics.begin_turn(now.worked);

@@ -1,12 +1,15 @@
 // What a node knows about itself and the cluster: its settings, the time, its lease and the cluster map.
 //
 // The components of a node get it as a const reference. It holds only values, so no component can reach another one
-// through it. Node sets the time, the cut number and `users`, and CoordinatorClient sets what the coordinators send.
-// The three other writers get a reference to one field: CONFIG SET changes `settings`, MapFile sets `on_disk`, and
-// a transaction may advance the clock of `lease`.
+// through it. Node sets the time, the lapses, the cut number and `users`, and CoordinatorClient sets what the
+// coordinators send. The three other writers get a reference to one field: CONFIG SET changes `settings`, MapFile sets
+// `on_disk`, and a transaction may advance the clock of `lease`.
 //
 // Thread-safety: none; all calls come from one event loop. Node owns it, and it outlives the components.
 #pragma once
+
+#include <optional>
+#include <utility>
 
 #include "base/settings/settings.h"
 #include "node/member/cut_clock.h"
@@ -41,6 +44,11 @@ struct NodeView {
   [[nodiscard]] Micros request_timeout() const {
     return settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
   }
+  // Such a node cannot promise to get on with a request, so it asks no sender to wait longer [lapses-end-waits].
+  [[nodiscard]] bool keeps_lapsing() const {
+    return earlier_lapse_at && now.mono < *earlier_lapse_at + 2 * request_timeout();
+  }
+  void note_lapse() { earlier_lapse_at = std::exchange(last_lapse_at, now.mono); }
   // The member id of a process, or kNoMember if the cluster map does not list it or lists it as gone.
   [[nodiscard]] MemberId member_of(Incarnation incarnation) const {
     for (const protocol::TableMember& member : table.message().members) {
@@ -59,6 +67,7 @@ struct NodeView {
   CutClock cut;
   protocol::Overload overload;  // Node renews it once a second
   FoundOnDisk on_disk;
+  std::optional<Micros> last_lapse_at, earlier_lapse_at;  // when this node noticed that its lease had run out
 
   // From the coordinators.
   NodeLease lease;

@@ -266,8 +266,8 @@ namespace {
 
 // This node heads all slots, with a successor, so that nothing is committed before the test says so.
 struct Leading {
-  Leading() {
-    scene.serve({kSelf, kOther});
+  explicit Leading(Micros lease_length = 100 * kSecond) {
+    scene.serve({kSelf, kOther}, lease_length);
     successor = scene.successor();
     router = scene.router();
   }
@@ -333,6 +333,25 @@ TEST_CASE("TransactionLeader: who waits for others is told so before its time-ou
   const Said replies = leading.scene.replies(leading.router);
   REQUIRE_FALSE(replies.empty());
   CHECK(replies.back().starts_with("2 0 1 -TRYAGAIN "));
+}
+
+TEST_CASE("TransactionLeader: a node that keeps losing its lease asks no router to wait on", "[lapses-end-waits]") {
+  constexpr Micros kLease = 50 * kMicrosPerMilli;
+  Leading leading(kLease);
+  const auto tells_within = [&](Micros time) {
+    leading.scene.pass(time);
+    return std::ranges::count(leading.scene.replies(leading.router), "1 8 1 ") > 0;
+  };
+  const int lapses = GENERATE(1, 2);
+  for (int lapse = 0; lapse < lapses; ++lapse) {
+    leading.scene.advance(1);
+    leading.scene.advance(kLease);
+    leading.scene.lease(kLease);
+  }
+  leading.scene.lease();
+  leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}});  // the other slot never commits its vote
+  CHECK(tells_within(3 * kSecond) == (lapses == 1));
+  CHECK(tells_within(4 * kSecond));
 }
 
 TEST_CASE("TransactionLeader: what its sender has given up does not run behind what that has written since",
