@@ -223,10 +223,12 @@ def main() -> None:
     if options.write and len(set(options.nodes or ())) < 2:
         parser.error("--write needs several sizes of the cluster; repeat --nodes")
     enter_private_network()
-    legend = ("The figures are for one request. Instructions are counted with `io-uring no`, and the rest with "
-              f"`io-uring {options.io_uring}`. {servers.conditions(peers)}")
+    passes = options.only or PASSES
+    exception = "Instructions are always counted with `io-uring no`. " if "instructions" in passes else ""
+    legend = (f"The figures are for one request, with `io-uring {options.io_uring}`. {exception}"
+              f"{servers.conditions(peers)}")
     header, rows = ["load", "role"], dict[tuple[str, str], list[str]]()
-    for name in options.only or PASSES:
+    for name in passes:
         header += PASSES[name]
         for kind in (*dict.fromkeys(options.nodes or [3]), *peers):
             with Processes(*tool_of(name)) as side:

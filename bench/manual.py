@@ -120,10 +120,16 @@ def overview_rows(page: str) -> Iterator[list[str]]:
 def overview(page: str) -> str:
     """The README's table. Each of its figures is a cell of `page`."""
     header = ["measurement", OURS, "beside a peer", "result", "equal work", "release"]
-    ratios = [value(row["throughput ratio"]) for name in ("queues", "applications") for row in Table(page, name).rows]
+    libraries = [row for name in ("queues", "applications") for row in Table(page, name).rows]
+
+    def span(column: str) -> str:
+        ratios = [value(row[column]) for row in libraries]
+        return f"{min(ratios):.2f} to {max(ratios):.2f}"
+
     return with_legend(aligned(header, list(overview_rows(page))),
-                       f"Over all measured cache and queue libraries, Chainring reaches {min(ratios):.2f} to "
-                       f"{max(ratios):.2f} of the peer's rate.")
+                       f"Over all measured cache and queue libraries, Chainring reaches {span('throughput ratio')} of "
+                       "the peer's rate without sharding, which is the default of `chainring host`. With sharding, it "
+                       f"reaches {span('throughput ratio with sharding')}.")
 
 
 def add_write_option(parser: argparse.ArgumentParser) -> None:

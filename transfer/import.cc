@@ -278,8 +278,8 @@ console::CommandParser define_import(console::CommandBuilder app) {
       .needs(from);
   app.footer(
       "The command reads files of Redis up to 8.10, Valkey up to 9.1 and Chainring, also if they are compressed with\n"
-      "gzip. It checks them before it writes, and never overwrites a lock that is held. To resume an interrupted\n"
-      "import of RDB files, run the same command again. See docs/operations/migration.md.");
+      "gzip. It checks them before it writes. Without --flush, it never overwrites a lock that is held. To resume an\n"
+      "interrupted import of RDB files, run the same command again. See docs/operations/migration.md.");
   return console::parser_for(given, import_invocation);
 }
 
