@@ -179,6 +179,22 @@ class Release3327932Crash(ReleasedFolder, unittest.TestCase):
             self.expect_replies(cluster, ["keys"])
 
 
+class ReleaseB9833c4Stop(SavedFolder, unittest.TestCase):
+    RELEASE = "b9833c4-stop"
+
+
+class ReleaseB9833c4Crash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "b9833c4-crash"
+
+
+class ReleaseB9833c4UnshardedStop(SavedFolder, unittest.TestCase):
+    RELEASE = "b9833c4-unsharded-stop"
+
+
+class ReleaseB9833c4UnshardedCrash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "b9833c4-unsharded-crash"
+
+
 if __name__ == "__main__":
     enter_own_network()
     unittest.main()
