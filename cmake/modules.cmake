@@ -20,12 +20,13 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CHAINRING_PROFILE)
 endif()
 if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_SANITIZE AND NOT CHAINRING_PROFILE)
   # g++ 12 then sees overflows that cannot happen, where a long std::string is moved.
-  set(CHAINRING_OPTIONS_hottest --param=inline-unit-growth=120 -Wno-array-bounds -Wno-stringop-overflow
-                                -Wno-stringop-overread)
+  set(no_false_overflows -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
+  set(CHAINRING_OPTIONS_hottest --param=inline-unit-growth=120 ${no_false_overflows})
   if(CHAINRING_OPTIONS_warm)
-    # These passes take a tenth of the time of a large unit. Without them, g++ guesses wrong about uninitialized values.
+    # These passes take a tenth of the time of a large unit. Without them, g++ sees the same overflows, and guesses
+    # wrong about uninitialized values.
     list(APPEND CHAINRING_OPTIONS_warm -fno-inline-functions-called-once -fno-ipa-modref -fno-tree-pta
-                                       -Wno-maybe-uninitialized)
+                                       ${no_false_overflows} -Wno-maybe-uninitialized)
   endif()
 endif()
 
