@@ -227,6 +227,8 @@ class Faults(unittest.TestCase):
         """[router-drains-first]"""
         with pairs(*SINGLE) as cluster:
             before = cluster.pid("n1")
+            # A node serves before the leader has told it that it is ready.
+            wait_for("the node to be ready", lambda: page(cluster, "n1", "/readyz")[0] == 200)
             with cluster.client() as slow, cluster.client("n1") as direct:
                 slow.call("SET", "long", b"v" * 20 * MB)
                 slow.send(slow.encode(("GET", "long")))
