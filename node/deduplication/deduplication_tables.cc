@@ -52,7 +52,7 @@ void DeduplicationTables::forget_answered(Slot slot, Incarnation sender, uint64_
 
 void DeduplicationTables::set_maxmemory(uint64_t bytes) {
   constexpr uint64_t kAnswerParts = 8, kAnswerBytesMin = uint64_t{8} << 20;
-  long_bytes_max_ = bytes == 0 ? kLongBytesMax : std::clamp(bytes / kAnswerParts, kAnswerBytesMin, kLongBytesMax);
+  room_ = bytes == 0 ? kLongBytesMax : std::clamp(bytes / kAnswerParts, kAnswerBytesMin, kLongBytesMax);
 }
 
 bool DeduplicationTables::has_room_for_read(Slot slot, size_t reply_bytes) {
@@ -70,9 +70,8 @@ bool DeduplicationTables::needs_receipt(Slot slot, Incarnation sender, uint64_t 
   const SlotDeduplication::Unconfirmed own = tables_[slot].unconfirmed(sender);
   // A receipt covers later writes only after this one [oldest-passes]. But it can cover the earlier ones first.
   if (number < (may_reply_long ? own.first_number : own.last_number)) return false;
-  const auto counted = long_bytes_of_.find(sender);
-  const bool exceeds_share =
-      is_full() && counted != long_bytes_of_.end() && counted->second > long_bytes_max_ / long_bytes_of_.size();
+  const auto used = used_room_of_.find(sender);
+  const bool exceeds_share = is_full() && used != used_room_of_.end() && used->second > room_ / used_room_of_.size();
   const bool fills_slot = tables_[slot].answer_bytes() > SlotDeduplication::kFrameRepliesBytesMax / 10;
   if (own.bytes <= SlotDeduplication::kRoomBytes && !(may_reply_long && (exceeds_share || fills_slot))) return false;
   review_at_ = std::min(review_at_, now_ + kMicrosPerMilli + static_cast<Micros>(to_review_.size()));
@@ -117,12 +116,24 @@ void DeduplicationTables::note(Slot slot, Incarnation sender, uint64_t number, u
   note_growth(reply);
 }
 
+[[gnu::noinline]] std::vector<protocol::EarlierAnswer> DeduplicationTables::take_noted(Slot slot, Incarnation sender,
+                                                                                       uint64_t answered_below) {
+  std::vector<protocol::EarlierAnswer> taken;
+  change(slot, [&](SlotDeduplication& table) { taken = table.take_unrecorded(sender, answered_below, now_); });
+  return taken;
+}
+
+// The sender's next record copies its unrecorded replies, and the link copies that record. Nothing can hold these two
+// copies back, so their room is reserved [work-needs-room].
 [[gnu::noinline]] void DeduplicationTables::count_long(const SlotDeduplication& table, bool adds) {
-  table.for_each_long([&](Incarnation sender, size_t bytes) {
-    size_t& own = long_bytes_of_[sender];
-    own = adds ? own + bytes : own - bytes;
-    long_bytes_ = adds ? long_bytes_ + bytes : long_bytes_ - bytes;
-    if (own == 0) long_bytes_of_.erase(sender);
+  const auto count = [adds](size_t& sum, size_t bytes) { sum = adds ? sum + bytes : sum - bytes; };
+  table.for_each_long([&](Incarnation sender, size_t bytes, size_t unrecorded) {
+    const size_t room = bytes + 2 * unrecorded;
+    size_t& own = used_room_of_[sender];
+    count(own, room);
+    count(used_room_, room);
+    count(long_bytes_, bytes);
+    if (own == 0) used_room_of_.erase(sender);
   });
 }
 

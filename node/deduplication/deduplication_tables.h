@@ -64,11 +64,12 @@ class DeduplicationTables {
   [[nodiscard]] bool is_tight(Slot slot) const {
     return tables_[slot].bytes() > SlotDeduplication::kRoomBytes || is_full();
   }
-  [[nodiscard]] bool is_full() const { return long_bytes_ > long_bytes_max_; }
+  [[nodiscard]] bool is_full() const { return used_room_ > room_; }
   // See SlotDeduplication::take_unrecorded().
   [[nodiscard]] std::vector<protocol::EarlierAnswer> take_unrecorded(Slot slot, Incarnation sender,
                                                                      uint64_t answered_below) {
-    return tables_[slot].take_unrecorded(sender, answered_below, now_);
+    if (!tables_[slot].has_unrecorded(sender)) return {};
+    return take_noted(slot, sender, answered_below);
   }
 
   // With a copy of the slot.
@@ -102,6 +103,7 @@ class DeduplicationTables {
   void change(Slot slot, Change&& change);
   void record_earlier(const protocol::RecordHead& head, const std::vector<protocol::EarlierAnswer>& earlier);
   void record_other(const protocol::RecordHead& head, uint64_t number, std::string_view reply);
+  std::vector<protocol::EarlierAnswer> take_noted(Slot slot, Incarnation sender, uint64_t answered_below);
   void schedule(Slot slot);
   void plan_review(Slot slot);
   void count_long(const SlotDeduplication& table, bool adds);
@@ -110,9 +112,10 @@ class DeduplicationTables {
   std::vector<SlotDeduplication> tables_;
   size_t bytes_ = 0;
   size_t answer_bytes_ = 0;
-  boost::unordered_flat_map<Incarnation, size_t> long_bytes_of_;  // see SlotDeduplication::for_each_long()
-  size_t long_bytes_ = 0;                                         // their sum
-  size_t long_bytes_max_ = kLongBytesMax;
+  size_t long_bytes_ = 0;                                        // see SlotDeduplication::for_each_long()
+  boost::unordered_flat_map<Incarnation, size_t> used_room_of_;  // bytes; see count_long()
+  size_t used_room_ = 0;                                         // their sum
+  size_t room_ = kLongBytesMax;
   size_t reviewed_bytes_ = 0;  // answer_bytes_ after the last review, or after a later receipt if that is less
   std::vector<Slot> to_review_;
   std::bitset<kSlotCount> is_to_review_;

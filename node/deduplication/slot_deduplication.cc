@@ -103,13 +103,29 @@ bool SlotDeduplication::repeat_answer(const protocol::RecordHead& head, uint64_t
     only.number = number;
     only.sequence = head.sequence;
     only.recorded = true;
-    known.unrecorded = 0;
+    known.unrecorded = known.unrecorded_bytes = 0;
     known.answered_below = answered_below;
     known.wrote_at = known.recorded_at = now;
     reply.copy(only.reply.data(), reply.size());
     return true;
   }
   return false;
+}
+
+void SlotDeduplication::Sender::count(const Answer& answer) {
+  const auto size = static_cast<uint32_t>(answer.text().size());
+  reply_bytes += size;
+  if (answer.recorded) return;
+  ++unrecorded;
+  unrecorded_bytes += size;
+}
+
+void SlotDeduplication::Sender::discount(const Answer& answer) {
+  const auto size = static_cast<uint32_t>(answer.text().size());
+  reply_bytes -= size;
+  if (answer.recorded) return;
+  --unrecorded;
+  unrecorded_bytes -= size;
 }
 
 // Numbers come in order, except for retries after a failover. So the place is nearly always the end.
@@ -119,14 +135,12 @@ void SlotDeduplication::Sender::insert(const Remembered& answer) {
   if (answer.number < answered_below) return;
   size_t place = answers.size();
   while (place > 0 && answers[place - 1].number > answer.number) --place;
-  if (!answer.recorded) ++unrecorded;
-  reply_bytes += static_cast<uint32_t>(answer.reply.size());
   Answer copy{answer.number, answer.sequence, answer.recorded};
   copy.keep(answer.reply);
+  count(copy);
   const bool is_known = place > 0 && answers[place - 1].number == answer.number;
   if (is_known) {  // it was noted here, and has run at another head
-    if (!answers[place - 1].recorded) --unrecorded;
-    reply_bytes -= static_cast<uint32_t>(answers[place - 1].text().size());
+    discount(answers[place - 1]);
     answers[place - 1] = std::move(copy);
   } else {
     answers.insert(place, std::move(copy));
@@ -138,15 +152,15 @@ void SlotDeduplication::Sender::insert(const Remembered& answer) {
 }
 
 void SlotDeduplication::Sender::forget_oldest() {
-  if (!answers[0].recorded) --unrecorded;
-  reply_bytes -= static_cast<uint32_t>(answers[0].text().size());
+  discount(answers[0]);
   answers.pop_front();
 }
 
 void SlotDeduplication::Sender::drop_reply(size_t place) {
-  reply_bytes -= static_cast<uint32_t>(answers[place].text().size());
+  discount(answers[place]);
   std::string().swap(answers[place].reply);  // frees the memory
   answers[place].long_reply.reset();
+  count(answers[place]);
 }
 
 void SlotDeduplication::add(Incarnation sender, uint64_t answered_below, const Remembered& answer, Micros now) {
@@ -183,7 +197,7 @@ std::vector<protocol::EarlierAnswer> SlotDeduplication::take_unrecorded(Incarnat
       if (!answer.recorded && answer.number >= answered_below) taken.push_back({answer.number, answer.text()});
       answer.recorded = true;
     }
-    known.unrecorded = 0;
+    known.unrecorded = known.unrecorded_bytes = 0;
   }
   return taken;
 }

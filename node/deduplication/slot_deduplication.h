@@ -9,6 +9,7 @@
 // Thread-safety: none; one owner. Ownership: owns the replies.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <string_view>
 #include <vector>
@@ -58,11 +59,11 @@ class SlotDeduplication {
     uint64_t last_number = 0;
   };
   [[nodiscard]] Unconfirmed unconfirmed(Incarnation sender) const;
-  // Calls visit(sender, bytes) for each sender whose replies have at least kCountedBytesMin.
+  // Calls visit(sender, bytes, unrecorded part of them) for each sender whose replies have at least kCountedBytesMin.
   static constexpr size_t kCountedBytesMin = 1024;
   void for_each_long(auto&& visit) const {
     for (const Sender& sender : senders_) {
-      if (sender.reply_bytes >= kCountedBytesMin) visit(sender.id, sender.reply_bytes);
+      if (sender.reply_bytes >= kCountedBytesMin) visit(sender.id, sender.reply_bytes, sender.unrecorded_bytes);
     }
   }
 
@@ -82,6 +83,9 @@ class SlotDeduplication {
   // head could know a later write of a client, and run this earlier one after it. REQUIRES: as for record().
   void note(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence, std::string_view reply,
             Micros now);
+  [[nodiscard]] bool has_unrecorded(Incarnation sender) const {
+    return std::ranges::any_of(senders_, [=](const Sender& one) { return one.id == sender && one.unrecorded != 0; });
+  }
   // Returns the noted answers to the sender from `answered_below` on. From now on they count as recorded. Lifetime:
   // until the next change.
   [[nodiscard]] std::vector<protocol::EarlierAnswer> take_unrecorded(Incarnation sender, uint64_t answered_below,
@@ -140,9 +144,12 @@ class SlotDeduplication {
     Micros recorded_at = 0;  // when its last record was applied; at least kSenderSilence ago when there was none
     AnswerQueue answers;
     uint32_t unrecorded = 0;                               // answers
+    uint32_t unrecorded_bytes = 0;                         // of their replies
     uint32_t reply_bytes = 0;                              // of all answers
     [[nodiscard]] size_t place_of(uint64_t number) const;  // the index of the first answer whose number is not below
     [[nodiscard]] size_t bytes() const { return sizeof(Sender) + answers.allocated_bytes() + reply_bytes; }
+    void count(const Answer& answer);
+    void discount(const Answer& answer);
     void insert(const Remembered& answer);
     void forget_oldest();
     void drop_reply(size_t place);

@@ -13,6 +13,7 @@ struct ReceiptRig {
   void write(Slot slot, uint64_t number, size_t reply_bytes = 8000) {
     tables.note(slot, kAsked, number, 1, 0, std::string(reply_bytes, 'x'));
   }
+  void record_replies(Slot slot) { REQUIRE_FALSE(tables.take_unrecorded(slot, kAsked, 1).empty()); }
   std::vector<Receipts::Question> ask_after(Micros seconds) {
     now += seconds * kMicrosPerSecond;
     tables.note_time(now);
@@ -102,7 +103,10 @@ TEST_CASE_METHOD(ReceiptRig, "Receipts: writes that a later one has passed get l
 TEST_CASE_METHOD(ReceiptRig, "Receipts: at the limit of a node, only long replies of the same router wait",
                  "[replies-kept]") {
   tables.set_maxmemory(64 << 20);
-  for (Slot slot = 0; slot < 100; ++slot) write(slot, 1, 100'000);
+  for (Slot slot = 0; slot < 100; ++slot) {
+    write(slot, 1, 100'000);
+    record_replies(slot);
+  }
   CHECK(tables.needs_receipt(200, kAsked, 1, 1, true));
   CHECK_FALSE(tables.needs_receipt(200, kAsked, 1, 1, false));
   CHECK_FALSE(tables.needs_receipt(200, kAsked + 1, 1, 1, true));
@@ -119,6 +123,17 @@ TEST_CASE_METHOD(ReceiptRig, "Receipts: at the limit of a node, only long replie
   CHECK(retry(0, 1) == Verdict::known);
   CHECK(tables.answer_bytes() <= 8 << 20);
   CHECK_FALSE(tables.needs_receipt(200, kAsked, 1, 1, true));
+}
+
+TEST_CASE_METHOD(ReceiptRig, "Receipts: replies without a record reserve the room for their copies",
+                 "[work-needs-room]") {
+  tables.set_maxmemory(64 << 20);
+  for (uint64_t number = 1; number <= 30; ++number) write(1, number, 100'000);
+  CHECK(tables.needs_receipt(2, kAsked, 1, 1, true));
+  CHECK(tables.has_room_for_read(2, 100'000));
+  SECTION("until a record has taken them along") { record_replies(1); }
+  SECTION("until their router has them") { tables.forget_answered(1, kAsked, 11); }
+  CHECK_FALSE(tables.needs_receipt(2, kAsked, 1, 1, true));
 }
 
 }  // namespace
