@@ -184,6 +184,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   if (peer.is_blocked && (!was_blocked || peer.share.used_up() || taken > 0 || peer.allowed_bytes != 0))
     peer.clears_at = transport_.backlog_sent(conn) + reply_frames_.bytes_of(conn);
   peer.allowed_bytes = 0;
+  peer.sender.has_blocked_input = peer.is_blocked;
   peer.scanned -= std::min(peer.scanned, taken);
   if (peer.waits_for_turn && !waited) waiting_.push_back(conn);
   note_read(peer, taken, state == protocol::FrameState::need_more ? 0 : input.size() - taken);

@@ -213,7 +213,20 @@ void RouterRequests::awaits_move(Request& request) {
 bool RouterRequests::has_room(const Destination& to) {
   store_.memory.update_backpressure();
   if (store_.memory.backpressure()) return false;
-  return to.link == turn_of_parked_ || !reply_frames_.is_full(to.link, store_.memory.queue_bytes_max());
+  if (!reply_frames_.is_full(to.link, store_.memory.queue_bytes_max())) return true;
+  if (to.link != turn_of_parked_ && has_waited_for_link(to.link)) give_turn_to_parked(to.link);
+  return to.link == turn_of_parked_;
+}
+
+// Transactions may keep the link full while it brings no new request. One parked request then runs anyway, whenever the
+// replies before it have left [oldest-passes].
+[[gnu::noinline]] bool RouterRequests::has_waited_for_link(ConnId link) {
+  Sender& sender = senders_.at(link);
+  const uint64_t sent = transport_.backlog_sent(link);
+  if (!sender.clears_at) sender.clears_at = sent + reply_frames_.bytes_of(link);
+  if (sent <= *sender.clears_at || sender.has_blocked_input) return false;
+  sender.clears_at.reset();
+  return true;
 }
 
 std::optional<Wait> RouterRequests::after_try(Request& request, bool taken) {

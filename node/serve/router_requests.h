@@ -39,6 +39,9 @@ class RouterRequests final : private RequestSource, private AnswerSink {
     ConnId link = kNoConn;
     Incarnation incarnation = 0;
     std::unordered_map<Slot, uint32_t> bounced = {};  // by slot, the last attempt that was bounced [client-order]
+    // A parked request may run when Transport::backlog_sent() exceeds this. It is empty until one finds the link full.
+    std::optional<uint64_t> clears_at = {};
+    bool has_blocked_input = false;  // such input has its turn first
   };
   struct Counts {
     std::array<uint64_t, protocol::kCommandCount> requests{};
@@ -149,6 +152,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   void read_jointly(ConnId link, const protocol::SlotsRequest& head, std::string_view body);
   void skip_joint_read(ConnId link, const protocol::SlotsRequest& head, std::string_view body);
   [[nodiscard]] bool has_other_users(const Request& request) const;
+  [[nodiscard]] bool has_waited_for_link(ConnId link);
   [[nodiscard]] bool may_read(const Request& request) const;
   [[nodiscard]] bool must_bounce(Request& request);
   void send_back(Slot slot, const Destination& to, protocol::ReplyStatus status);

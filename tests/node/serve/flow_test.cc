@@ -25,6 +25,12 @@ struct FlowScene : Scene {
     }
     return ids;
   }
+  // The router reads so many bytes, and the replies of other work take their place at once.
+  void read_and_refill(size_t bytes) {
+    net.output(link)->append(bytes, 'x');
+    net.take_output(link, bytes);
+    pass(50'000);
+  }
 
   const ConnId link = router();
   Ids skipped;
@@ -82,6 +88,35 @@ TEST_CASE_METHOD(FlowScene, "RequestScheduler: parked reads run only while their
   wish({{}, {19, 20}, {}});
   CHECK(answered() == Ids{19, 20});
   CHECK(skipped == Ids{10, 11});
+}
+
+TEST_CASE_METHOD(FlowScene, "RequestScheduler: a parked read runs although other work keeps its link full",
+                 "[oldest-passes]") {
+  ask(link, 2, {"EVAL", "for i = 1, 5000000 do end -- {page}", "1", "page"}, 2);
+  for (uint64_t id = 3; id <= 5; ++id) ask(link, id, {"GET", "page"});
+  settle();
+  const auto replies_after = [this](size_t bytes) {
+    read_and_refill(bytes);
+    return net.unsent(link) / 300'000;
+  };
+  CHECK(replies_after(1) == 1);
+  CHECK(replies_after(200'000) == 1);
+  CHECK(replies_after(200'000) == 2);
+  CHECK(replies_after(400'000) == 2);
+  CHECK(replies_after(400'000) == 3);
+}
+
+TEST_CASE_METHOD(FlowScene, "AcceptedLinks: on a full link, a new request has its turn before parked ones",
+                 "[oldest-passes]") {
+  ask(link, 2, {"EVAL", "for i = 1, 5000000 do end -- {page}", "1", "page"}, 2);
+  for (uint64_t id = 3; id <= 20; ++id) ask(link, id, {"GET", "page"});
+  settle();
+  pass(50'000);
+  ask(link, 21, {"INCRBY", "small", "12345"}, 1);
+  for (int read = 0; read < 6; ++read) read_and_refill(100'000);
+  const std::string output = net.take_output(link);
+  REQUIRE(output.find("$300000") != std::string::npos);
+  CHECK(output.find(":12345") < output.find("$300000"));
 }
 
 TEST_CASE_METHOD(FlowScene, "AcceptedLinks: a node reports a queue only while it moves", "[queue-is-no-failure]") {
