@@ -74,6 +74,10 @@ class WithTlsAndLogs:
         return render({**chart_values(values), "timing": {}, "appendonly": True, "tls": {"existingSecret": "tls"}},
                       self.secrets, *self.options)
 
+    def replace_disks_of_nodes(self, *ordinals):
+        """For scenes that need a slow copy. A node that still has its log would fetch only what it has missed."""
+        self.cluster.with_new_disks = {f"{release.NAME}-node-{ordinal}" for ordinal in ordinals}
+
 
 class Restart(FromTheChart, rollouts_test.Restart):
     pass
@@ -192,7 +196,9 @@ class RareChanges(FromTheChart, Scene):
 
 
 class RestartWithTlsAndLogs(WithTlsAndLogs, Restart):
-    pass
+    def test_copying_takes_longer_than_the_grace_period(self):
+        self.replace_disks_of_nodes(0, 1, 2)
+        super().test_copying_takes_longer_than_the_grace_period()
 
 
 class ScalingWithTlsAndLogs(WithTlsAndLogs, Scaling):
@@ -200,7 +206,9 @@ class ScalingWithTlsAndLogs(WithTlsAndLogs, Scaling):
 
 
 class ReinstallWithTlsAndLogs(WithTlsAndLogs, Reinstall):
-    pass
+    def test_the_node_with_the_last_copy_saves_before_it_is_killed(self):
+        self.replace_disks_of_nodes(1, 2)
+        super().test_the_node_with_the_last_copy_saves_before_it_is_killed()
 
 
 class UpgradeWithTlsAndLogs(WithTlsAndLogs, Upgrade):

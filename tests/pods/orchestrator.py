@@ -71,6 +71,7 @@ class Orchestrator:
         self.history = []
         self.release = None
         self.pending = set()  # the names of pods that find no machine, and so are not started
+        self.with_new_disks = set()  # the names of pods that find their claims empty whenever they are created
         self.failing_images = set()  # their containers may exit, and the pods then stay until they are deleted
         self.kill_delay_seconds = 0  # how long after the end of a grace period the kubelets send SIGKILL
         self.sources = Late(FILES_LATE_SECONDS, {})
@@ -246,7 +247,10 @@ class Orchestrator:
                                      if isinstance(pod.workload, Deployment) and pod.available])
 
     def _create(self, workload, suffix):
-        self.history.append(Pod(self, workload, f"{workload.name}-{suffix}"))
+        name = f"{workload.name}-{suffix}"
+        if name in self.with_new_disks:
+            shutil.rmtree(self.claim(name))
+        self.history.append(Pod(self, workload, name))
         self.history[-1].start()
 
     def _reconcile_stateful_set(self, workload):
