@@ -179,20 +179,20 @@ class Release3327932Crash(ReleasedFolder, unittest.TestCase):
             self.expect_replies(cluster, ["keys"])
 
 
-class ReleaseB9833c4Stop(SavedFolder, unittest.TestCase):
-    RELEASE = "b9833c4-stop"
+class Release39f6e34Stop(SavedFolder, unittest.TestCase):
+    RELEASE = "39f6e34-stop"
 
 
-class ReleaseB9833c4Crash(ReleasedFolder, unittest.TestCase):
-    RELEASE = "b9833c4-crash"
+class Release39f6e34Crash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "39f6e34-crash"
 
 
-class ReleaseB9833c4UnshardedStop(SavedFolder, unittest.TestCase):
-    RELEASE = "b9833c4-unsharded-stop"
+class Release39f6e34UnshardedStop(SavedFolder, unittest.TestCase):
+    RELEASE = "39f6e34-unsharded-stop"
 
 
-class ReleaseB9833c4UnshardedCrash(ReleasedFolder, unittest.TestCase):
-    RELEASE = "b9833c4-unsharded-crash"
+class Release39f6e34UnshardedCrash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "39f6e34-unsharded-crash"
 
 
 if __name__ == "__main__":
