@@ -14,8 +14,8 @@ namespace chainring {
 // It names the form of all that processes exchange and store: frames, ops, Raft entries and files.
 using WireVersion = uint16_t;
 
-inline constexpr std::string_view kChainringVersion = "0.6.0";
-inline constexpr WireVersion kWireVersion = 35;
+inline constexpr std::string_view kChainringVersion = "0.7.0";
+inline constexpr WireVersion kWireVersion = 36;
 // The commands and cluster-wide settings that the version before kWireVersion lacks, such as "lock|guard".
 inline constexpr std::array<std::string_view, 0> kNewNames = {};
 
@@ -26,6 +26,8 @@ inline constexpr WireVersion kFirstClusterVersion = 32;
 inline constexpr WireVersion kGroupsVersion = 34;
 // From this version on, a slot keeps replies and messages until their routers have them.
 inline constexpr WireVersion kDeliveryVersion = 35;
+// The version of release 0.7.0. What that release adds to messages, entries and files exists from this version on.
+inline constexpr WireVersion kGrowthVersion = 36;
 
 // What a program speaks. Only the simulator and tests make other values than the default.
 struct Release {

@@ -71,7 +71,7 @@ TEST_CASE("INFO: what clients read on connect") {
                                                        {"uptime_in_seconds", "90005"},
                                                        {"uptime_in_days", "1"},
                                                        {"executable", "/usr/bin/chainring"},
-                                                       {"chainring_version", "0.6.0"},
+                                                       {"chainring_version", "0.7.0"},
                                                        {"connected_clients", "1"},
                                                        {"blocked_clients", "0"},
                                                        {"maxclients", "10000"},

@@ -246,7 +246,7 @@ TEST_CASE("HELP: of every container that has one") {
 TEST_CASE("LOLWUT: names both versions") {
   Rig rig;
   const std::string reply = rig.ask(rig.connect(), "LOLWUT");
-  CHECK(reply.find("Redis ver. 7.4.6, Chainring ver. 0.6.0") != std::string::npos);
+  CHECK(reply.find("Redis ver. 7.4.6, Chainring ver. 0.7.0") != std::string::npos);
 }
 
 }  // namespace chainring::session
