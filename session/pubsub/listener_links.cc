@@ -9,7 +9,6 @@ namespace chainring::session {
 namespace {
 
 constexpr std::string_view kUnknownToHead = "a node served slots without knowing of the subscriptions";
-constexpr std::string_view kNothingIsKept = "a node was lost before the upgrade of the cluster was finished";
 
 // A crash during a delivery is blamed on the command that publishes this message [router-crash-once].
 struct BlamedMessage {
@@ -111,11 +110,10 @@ void ListenerLinks::delay(uint64_t version, Micros until) {
   at->second = std::max(at->second, until);
 }
 
-// A node that keeps messages has said before whether it has missed anything.
+// The node has said before whether it has missed anything.
 void ListenerLinks::on_known(ConnId link, uint64_t version) {
   for (auto& [id, node] : nodes_) {
     if (node.link != link) continue;
-    if (!nodes_keep_messages()) close_unknown_to(node);
     node.known = std::max(node.known, version);
     node.has_answered = true;
     node.may_have_missed = node.is_given_up = false;
@@ -153,10 +151,6 @@ void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
 void ListenerLinks::follow_link(Node& node, ConnId link, Micros now) {
   if (link == node.link) return;
   if (link != kNoConn && node.link != kNoConn && transport_.output(node.link) != nullptr) return;
-  node.has_lost_link |= node.has_answered && node.has_headed && !nodes_keep_messages();
-  // A node that stops gracefully may exit before this process has the map that shows the hand-over.
-  if ((!node.is_leaving || link != kNoConn) && std::exchange(node.has_lost_link, false))
-    subscriptions_.close(0, settled_, kNothingIsKept);
   node.has_answered = false;
   node.link = kNoConn;
   if (link == kNoConn) return;
@@ -173,8 +167,7 @@ void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self,
     if (member.id == self) continue;
     listed.insert(member.id);
     if (is_live_member(member)) live.insert(member.id);
-    Node& node = nodes_.try_emplace(member.id, Node{.answered_at = now}).first->second;
-    node.is_leaving = member.state == protocol::MemberState::leaving;
+    nodes_.try_emplace(member.id, Node{.answered_at = now});
   }
   for (const std::vector<MemberId>& chain : chains_) {
     heads.insert(chain.front());
@@ -185,13 +178,8 @@ void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self,
     const bool was_live = std::exchange(node.is_live, live.contains(id));
     node.is_in_chain = in_chains.contains(id);
     if (!std::exchange(node.heads, node.is_live && heads.contains(id)) && node.heads) node.needed_at = now;
-    node.has_headed |= node.heads;
-    // A head that hands its slots over still sends the messages of its last records.
-    if (node.is_leaving && !node.heads) node.has_headed = node.has_lost_link = false;
-    if (!was_live || node.is_live) continue;
-    close_unknown_to(node);
-    const bool has_failed = std::exchange(node.has_headed, false) && !nodes_keep_messages() && node.has_answered;
-    if (std::exchange(node.has_lost_link, false) || has_failed) subscriptions_.close(0, settled_, kNothingIsKept);
+    if (was_live && !node.is_live && std::exchange(node.may_have_missed, false))
+      subscriptions_.close(node.known, settled_, kUnknownToHead);
   }
   std::erase_if(nodes_, [&](const auto& node) { return !listed.contains(node.first); });
 }
@@ -237,10 +225,6 @@ void ListenerLinks::check_for_gap(Node& node, Micros now) {
     node.may_have_missed = false;
   }
   due_at_ = std::min(due_at_, node.needed_at + patience);
-}
-
-void ListenerLinks::close_unknown_to(Node& node) {
-  if (std::exchange(node.may_have_missed, false)) subscriptions_.close(node.known, settled_, kUnknownToHead);
 }
 
 void ListenerLinks::settle(Micros now) {

@@ -37,7 +37,7 @@ class ListenerLinks {
   void update(const protocol::TableMessage& map, MemberId self, const std::function<ConnId(MemberId)>& link_to,
               Micros now);
   [[nodiscard]] Micros next_tick() const { return due_at_; }
-  [[nodiscard]] bool is_full() const { return subscriptions_.is_full() && in_use() && nodes_keep_messages(); }
+  [[nodiscard]] bool is_full() const { return subscriptions_.is_full() && in_use(); }
 
   // Takes listeners_known, listeners_missed, delivered_wanted, delivery and published. Returns the message in the
   // frame, if it has one.
@@ -59,9 +59,6 @@ class ListenerLinks {
     bool is_live = false;
     bool is_in_chain = false;
     bool heads = false;  // and is live
-    bool has_headed = false;
-    bool is_leaving = false;
-    bool has_lost_link = false;  // while it kept no messages, and the subscribers are not closed yet
     bool is_given_up = false;
     bool may_have_missed = false;  // it was a head while it did not know of a confirmed subscription
     // The last cluster map under which it knew of all confirmed subscriptions, and their version at that time.
@@ -76,10 +73,8 @@ class ListenerLinks {
   void follow_map(const protocol::TableMessage& map, MemberId self, Micros now);
   void check_for_loss(const protocol::TableMessage& map);
   void check_for_gap(Node& node, Micros now);
-  void close_unknown_to(Node& node);
   void settle(Micros now);
   void send_confirmations(Micros now);
-  [[nodiscard]] bool nodes_keep_messages() const { return transport_.version().current() >= kDeliveryVersion; }
 
   Subscriptions& subscriptions_;
   Transport& transport_;

@@ -11,8 +11,7 @@ namespace {
 
 // One subscriber of channel "a". Node 1 is the head of all slots, and node 2 has no link.
 struct Subscribed {
-  explicit Subscribed(WireVersion version = kWireVersion) {
-    rig.transport.version() = ClusterVersion({}, version);
+  Subscribed() {
     map.version = 1;
     map.members.resize(2);
     map.members[0].id = 1;
@@ -122,28 +121,6 @@ TEST_CASE_METHOD(Subscribed, "ListenerLinks: a former head that returns closes n
   CHECK(left_after(1, subscribed_in) == 2);
   CHECK(left_after(1, subscribed_in + 1) == 1);
   CHECK(left_after(0, subscribed_in) == 0);  // it has forgotten the listeners
-}
-
-TEST_CASE("ListenerLinks: a lost head closes subscribers only before the upgrade is finished", "[gap-closes]") {
-  const WireVersion version = GENERATE(oldest_spoken(kWireVersion), kWireVersion);
-  Subscribed one(version);
-  one.link = kNoConn;
-  one.pass(0);
-  CHECK(one.is_closed() == (version < kDeliveryVersion));
-}
-
-TEST_CASE("ListenerLinks: a graceful stop closes no subscriber before the upgrade is finished", "[gap-closes]") {
-  const bool hands_over = GENERATE(true, false);
-  Subscribed one(oldest_spoken(kWireVersion));
-  one.map.members[0].state = protocol::MemberState::leaving;
-  one.next_map();
-  one.link = kNoConn;
-  one.pass(0);
-  if (hands_over) one.map.ranges[0].chain = {2};
-  one.next_map();
-  one.map.members[0].state = protocol::MemberState::gone;
-  one.next_map();
-  CHECK(one.is_closed() == !hands_over);
 }
 
 TEST_CASE_METHOD(Subscribed, "ListenerLinks: a subscription waits for the failover of an unreachable head",
