@@ -322,6 +322,10 @@ void Coordinator::on_frame_for_leader(ConnId conn, Peer& peer, const protocol::F
     if (const auto leave = frame.read<protocol::LockLeave>()) leading_->locks.leave({peer.who.incarnation, leave->id});
     return;
   }
+  if (frame.type == FrameType::listeners) {
+    if (const auto listeners = frame.read<protocol::Listeners>()) leading_->locks.listen(conn, *listeners);
+    return;
+  }
   if (frame.type == FrameType::lock_give_back) {
     if (const auto grant = frame.read<protocol::LockGiveBack>()) leading_->locks.give_back(*grant);
     return;

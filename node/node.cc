@@ -313,6 +313,9 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
       return direct_clients_.leader_requests().on_reply(frame.payload);
     case protocol::FrameType::invalidated:
       return direct_clients_.leader_requests().on_invalidated(frame);
+    case protocol::FrameType::listeners_known:
+    case protocol::FrameType::listeners_missed:
+      return channels_.on_frame(0, leader_link(), frame);
     case protocol::FrameType::script_ran:
       return direct_clients_.leader_requests().on_script_ran(frame);
     case protocol::FrameType::lock_wait_reply:
@@ -452,7 +455,9 @@ void Node::check_memory() {
   MemoryLimit& memory = store_.memory;
   const protocol::CopyRoom before = memory.copy_room();
   memory.check(view_.now.mono);
-  accepted_links_.tell_memory_state(memory.memory_state());
+  protocol::NodeState state = memory.memory_state();
+  state.lacks_lease = !view_.serving() && view_.version.current() >= kGrowthVersion;
+  accepted_links_.tell_state(state);
   const protocol::CopyRoom room = memory.copy_room();
   if (room == before) return;
   agenda_.wake_all();
@@ -510,7 +515,7 @@ void Node::continue_transactions() {
     backups_.link_closed(link);
   }
   for (const ConnId link : member_links_.take_silent()) transactions_.link_closed(link);
-  transactions_.use_leader_link(coordinator_link_.up() ? coordinator_link_.link().conn() : kNoConn);
+  transactions_.use_leader_link(leader_link());
   transactions_.work();
   store_.memory.update_backpressure();  // acknowledgements may have made room for parked requests
   router_requests_.tell_who_waits();

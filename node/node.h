@@ -111,6 +111,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   void work_on_log();
   void continue_executions();
   void continue_transactions();
+  [[nodiscard]] ConnId leader_link() { return coordinator_link_.up() ? coordinator_link_.link().conn() : kNoConn; }
   void call_waiters();
   void check_drain();
   void begin_final_save();

@@ -3,6 +3,7 @@
 
 #include "node/node.h"
 #include "node/usage/usage.h"
+#include "session/outage/availability.h"
 
 namespace chainring::node {
 
@@ -35,11 +36,13 @@ void Node::add_request_parts() {
 
   const auto end_waits = [this] {
     direct_clients_.give_up_replies();
+    sessions_.availability().update({view_.serving(), view_.serving(), view_.lease.length()});
     call_waiters();
   };
   const auto waits_due = [this] {
-    return std::min(
-        {direct_clients_.next_tick(), store_.blocking.waiters().next_call(), router_requests_.next_give_up()});
+    const Micros lease_ends_at = view_.serving() ? view_.now.mono + view_.lease.left(view_.now.mono) : kNever;
+    return std::min({direct_clients_.next_tick(), store_.blocking.waiters().next_call(),
+                     router_requests_.next_give_up(), lease_ends_at, sessions_.availability().next_tick()});
   };
   agenda_.add(kWaiters, {"waiters", all, end_waits, waits_due});
 
@@ -48,7 +51,8 @@ void Node::add_request_parts() {
     wake_parts_with_work();
   };
   agenda_.add(kClients, {"clients", itself, serve_clients, [this] { return sessions_.next_tick(); }});
-  agenda_.add(kChannels, {"channels", all, [this] { channels_.update(); }, [this] { return channels_.next_tick(); }});
+  const auto send_messages = [this] { channels_.update(leader_link()); };
+  agenda_.add(kChannels, {"channels", all, send_messages, [this] { return channels_.next_tick(); }});
 }
 
 void Node::add_background_parts() {

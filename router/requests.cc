@@ -573,7 +573,9 @@ bool Requests::must_poll(const protocol::CommandSpec& command, std::span<const s
 // As the head decides it.
 bool Requests::is_out_of_memory(session::Place place) const {
   const std::span<Lane* const> chain = links_.chain(place);
-  const auto refuses = [&](Lane* lane) { return lane == chain[0] ? lane->memory().full : lane->memory().near_limit; };
+  const auto refuses = [&](Lane* lane) {
+    return lane == chain[0] ? lane->node_state().full : lane->node_state().near_limit;
+  };
   return is_slot(place) && std::any_of(chain.begin(), chain.end(), refuses);
 }
 

@@ -44,6 +44,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   void start_operations();
   [[nodiscard]] bool has_operations() const { return operations_.need_ticks() || !lines_.empty() || outages_.any(); }
   [[nodiscard]] ClientLines& lines() { return lines_; }
+  [[nodiscard]] const Outages& outages() const { return outages_; }
   [[nodiscard]] LocalReads& local_reads() { return local_reads_; }
   [[nodiscard]] RequestFlow& flow() { return flow_; }
   [[nodiscard]] PublishingScripts& publishing_scripts() { return publishing_scripts_; }

@@ -9,6 +9,7 @@
 #include "ring/table_change.h"
 #include "router/receipt.h"
 #include "session/client/latency_events.h"
+#include "session/outage/availability.h"
 #include "session/pubsub/tracking.h"
 #include "session/sender/joint_reads.h"
 #include "session/settings/setting_overrides.h"
@@ -62,6 +63,8 @@ Status Router::start(Now now) {
   requests_.local_reads().start(clients_.facts().local_node, identity_.incarnation);
   leader_.start(identity_.incarnation, settings_.announced_port(port_), now.mono);
   links_.tick(now.mono, identity_);
+  clients_.begin_turn(now);
+  clients_.availability().update(requests_.outages().sight());
   agenda_.review();
   return {};
 }
@@ -192,9 +195,9 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
       return culprits_.on_overloaded(lane, frame);
     case protocol::FrameType::users:
       return apply_users(frame);
-    case protocol::FrameType::memory_state: {
-      protocol::MemoryState state;
-      if (std::string_view rest; frame.split(state, rest)) lane.memory() = state;
+    case protocol::FrameType::node_state: {
+      protocol::NodeState state;
+      if (std::string_view rest; frame.split(state, rest)) lane.node_state() = state;
       return;
     }
     case protocol::FrameType::crashed:  // it comes before the link breaks, so before anything is retried [crash-once]
@@ -321,7 +324,7 @@ void Router::on_open(Lane& lane) {
 
 void Router::on_broken(Lane& lane, const std::vector<InFlight*>& items) {
   channels_.forget_keys_of_lost_heads(requests_.placing());
-  lane.memory() = {};
+  lane.node_state() = {};
   for (InFlight* const item : items) on_item_lost(*item, lane);
   dispatcher_.on_broken(lane, now_.mono);
   operations_.for_each_wide([](Operation&) {});  // retires those that have ended by the loss
@@ -403,8 +406,7 @@ void Router::apply_table(const protocol::Frame& frame) {
   clients_.overrides().adopt_lock_prefixes(message->lock_prefixes, settings_, log_);
   links_.apply_table(table_, now_.mono);
   if (other_rules) requests_.find_misplaced();
-  // The heads of the new slots do not know who has read their keys [invalidate-once].
-  if (other_rules) clients_.tracking().forget_keys([](std::string_view) { return true; });
+  clients_.tracking().follow_map(table_.message());
   dispatcher_.on_table(table_.message(), is_new_generation, now_.mono);
   retry_operations();
   log_.debug(concat("applied cluster map ", table_.version()));

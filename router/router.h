@@ -15,6 +15,7 @@
 #include "router/free_pages.h"
 #include "router/requests.h"
 #include "router/route/leader_link.h"
+#include "router/sentinel/departures.h"
 #include "router/sentinel/hand_over.h"
 #include "router/sentinel/sentinel_port.h"
 
@@ -125,6 +126,7 @@ class Router final : public Process, private Links::Handler {
   Sentinel sentinel_{clients_, links_, leader_, settings_, log_};
   SentinelPort sentinel_port_;
   HandOver hand_over_{clients_, sentinel_, leader_};
+  Departures departures_{clients_, sentinel_.choice()};
   Operations operations_;  // last: operations use the other parts when they are destroyed
 };
 

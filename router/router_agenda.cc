@@ -2,6 +2,7 @@
 #include "router/router.h"
 #include "session/client/latency_events.h"
 #include "session/diagnostics/monitors.h"
+#include "session/outage/availability.h"
 #include "session/pubsub/tracking.h"
 
 namespace chainring::router {
@@ -13,8 +14,13 @@ void Router::fill_agenda() {
     links_.tick(now_.mono, identity_);
     patience_.tick(now_.mono);
     if (std::exchange(links_opened_, false)) retry_operations();  // once, since it looks at all slots
+    clients_.availability().update(requests_.outages().sight());
   };
-  agenda_.add(kLinks, {"links", all, tend_links, [this] { return std::min(leader_.next_tick(), links_.next_tick()); }});
+  const auto links_due = [this] {
+    return std::min({leader_.next_tick(), links_.next_tick(), requests_.outages().next_change(),
+                     clients_.availability().next_tick()});
+  };
+  agenda_.add(kLinks, {"links", all, tend_links, links_due});
   agenda_.add(kDispatcher, {"dispatcher", itself, [this] { dispatcher_.tick(now_.mono); },
                             [this] { return dispatcher_.next_tick(); }});
   agenda_.add(kReplyFlow, {"reply flow", all, [this] { reply_flow_.tick(now_.mono, requests_.rerouted_at()); },
@@ -41,9 +47,11 @@ void Router::fill_agenda() {
     sentinel_port_.clients().begin_turn(now_);
     sentinel_port_.flush(now_);
     sentinel_.tick(now_.mono);
+    departures_.tick(stopping(), links_.lease(), now_.mono);
   };
   const auto sentinel_due = [this] {
-    return std::min({hand_over_.next_tick(), sentinel_.next_tick(), sentinel_port_.clients().next_tick()});
+    return std::min(
+        {hand_over_.next_tick(), sentinel_.next_tick(), departures_.next_tick(), sentinel_port_.clients().next_tick()});
   };
   agenda_.add(kSentinel, {"sentinel", all, serve_sentinel, sentinel_due});
 

@@ -6,6 +6,7 @@
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
 #include "session/commands/transactions.h"
+#include "session/outage/availability.h"
 #include "session/users/judge.h"
 #include "session/users/revocations.h"
 
@@ -49,6 +50,7 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
       subscriptions_(std::make_unique<Subscriptions>(env_, *connections_)),
       tracking_(std::make_unique<Tracking>(*connections_, *subscriptions_)),
       blocked_(std::make_unique<BlockedClients>(env_, *connections_)),
+      availability_(std::make_unique<Availability>(env_, *blocked_, *subscriptions_, *tracking_)),
       revocations_(std::make_unique<Revocations>(env_, *connections_, *logins_, *monitors_, *subscriptions_, *tracking_,
                                                  *blocked_)),
       pauses_(std::make_unique<Pauses>(env_, *connections_)),

@@ -22,6 +22,7 @@
 
 namespace chainring::session {
 
+class Availability;
 class BlockedClients;
 class Judge;
 class LatencyEvents;
@@ -163,6 +164,7 @@ class Clients {
   [[nodiscard]] Subscriptions& subscriptions() const { return *subscriptions_; }
   [[nodiscard]] Tracking& tracking() const { return *tracking_; }
   [[nodiscard]] BlockedClients& blocked() const { return *blocked_; }
+  [[nodiscard]] Availability& availability() const { return *availability_; }
   [[nodiscard]] Pauses& pauses() const { return *pauses_; }
   [[nodiscard]] SettingOverrides& overrides() const { return *overrides_; }
   [[nodiscard]] PortStatistics& statistics() const { return *statistics_; }
@@ -217,6 +219,7 @@ class Clients {
   const std::unique_ptr<Subscriptions> subscriptions_;
   const std::unique_ptr<Tracking> tracking_;
   const std::unique_ptr<BlockedClients> blocked_;
+  const std::unique_ptr<Availability> availability_;
   const std::unique_ptr<Revocations> revocations_;
   const std::unique_ptr<Pauses> pauses_;
   const std::unique_ptr<SettingOverrides> overrides_;

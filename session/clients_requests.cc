@@ -13,6 +13,7 @@
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
 #include "session/commands/transactions.h"
+#include "session/outage/availability.h"
 #include "session/quarantine/quarantine.h"
 #include "session/users/judge.h"
 #include "session/users/revocations.h"
@@ -385,6 +386,8 @@ void Clients::spend(Client& client, size_t cost) {
   if (command.id == CommandId::exec) return transactions_->exec(client);
   if (protocol::changes_users(command)) return change_users(client, request);
   if (client.transaction.open() && !acts_at_once(command.id)) return transactions_->queue(client, command, args);
+  if (!protocol::takes_keys(command) || command.has(protocol::kBlocking))
+    tracking_->note_other_command(client.id, command);
   if (changes_subscriptions(command) && find_handler(command.id) == nullptr) {  // its confirmation waits
     return subscriptions_->subscribe(client, command, args);
   }
@@ -405,7 +408,8 @@ void Clients::spend(Client& client, size_t cost) {
   scratch_.clear();
   protocol::ReplyWriter reply(scratch_, client.options.resp);
   CommandContext call{*this, client, args, reply};
-  const std::string_view echoed = echoed_part(client, request);
+  const bool is_refused = command.id == CommandId::ping && availability_->is_loading();
+  const std::string_view echoed = is_refused ? std::string_view() : echoed_part(client, request);
   if (echoed.empty()) handler(call);
   connections_->answer(client, echoed.empty() ? scratch_ : echoed);
   if (scratch_.capacity() > kKeptScratchBytesMax) std::string().swap(scratch_);

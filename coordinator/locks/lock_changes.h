@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -117,6 +118,7 @@ struct AppliedBatch {
   };
   std::vector<Request> requests;
   std::vector<uint8_t> parts_kept;  // 0: a lock has changed since the part's steps ran
+  std::set<LockKey> expired;        // wholly or in part
 };
 
 }  // namespace chainring::coordinator

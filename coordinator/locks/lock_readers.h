@@ -1,14 +1,17 @@
 // The Raft locks that clients cache (CLIENT TRACKING), and the links on which their next change is reported
-// [locks-tracked]. Reads and changes are noted in the order in which the leader runs them.
+// [locks-tracked]. Reads and changes are noted in the order in which the leader runs them. A process with BCAST clients
+// is told of all changes of the locks with their prefixes.
 //
 // Volatile. Thread-safety: none; one owner. The context is not owned and outlives it. Limits: when the locks take more
 // than kBytesMax, some are reported as if they had changed.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "coordinator/locks/lock_context.h"
 
@@ -20,13 +23,18 @@ class LockReaders {
 
   explicit LockReaders(LockContext& context) : context_(context) {}
 
-  [[nodiscard]] bool any() const { return !locks_.empty(); }
+  [[nodiscard]] bool any() const { return !locks_.empty() || !broadcasts_.empty(); }
   // REQUIRES for both: request.tracks. The answer to a repeated request may be outdated already.
   void note_read(const LeaderRequest& request);
   void note_repeated(const LeaderRequest& request);
   void note_change(const LockKey& lock, ClientKey by = {});
   void note_any_change();
+  // The next report() confirms these prefixes.
+  void listen(ConnId link, const protocol::Listeners& listeners);
+  void note_expired(const std::set<LockKey>& locks);
   void forget_link(ConnId link);
+  // The leadership has ended, and the next leader knows neither readers nor prefixes.
+  void end();
   // Sends the noted changes, and those by expiry. REQUIRES: no entry is in flight, or !any().
   void report();
 
@@ -36,12 +44,21 @@ class LockReaders {
     Millis deadline = INT64_MIN;  // of the lock; it is not known before the next report()
   };
 
+  struct Broadcast {
+    std::vector<std::string> prefixes;
+    std::optional<uint64_t> unconfirmed;  // their version
+    bool all_changed = false;
+  };
+
+  void broadcast(const std::string& name, ClientKey by);
+  void tell_readers(const LockKey& lock, ClientKey by = {});
   void add_to_report(ConnId link, const std::string& name, uint64_t client);
 
   LockContext& context_;
   std::map<LockKey, Readers> locks_;
   std::set<std::pair<Millis, LockKey>> by_deadline_;  // all of locks_
   size_t bytes_ = 0;
+  std::map<ConnId, Broadcast> broadcasts_;
   std::map<ConnId, std::map<std::string, uint64_t>> unreported_;  // names, with protocol::Invalidated::Key::by
 };
 

@@ -69,8 +69,7 @@ void LockService::abort_requests() {
   }
   for (const LeaderRequest& waiter : lines_.take_all()) host.answer(waiter.origin, ReplyStatus::not_leader, {});
   while (!queue_.empty()) turn_away(queue_.begin(), ReplyStatus::not_leader);
-  readers_.note_any_change();  // the next leader does not know them
-  readers_.report();
+  readers_.end();
   walks_.abort_requests();
   participant_.abort_requests();
 }
@@ -151,6 +150,12 @@ void LockService::forget_waiters(ConnId link) {
     const Queue::iterator queued = (at++)->second;
     if (queued->request.origin.link == link) turn_away(queued, std::nullopt);
   }
+}
+
+// The changes of an entry in flight are not noted for these prefixes, so its commit confirms them.
+void LockService::listen(ConnId link, const protocol::Listeners& listeners) {
+  readers_.listen(link, listeners);
+  if (context_.in_flight == 0) readers_.report();
 }
 
 void LockService::link_closed(ConnId link) {
@@ -396,6 +401,7 @@ void LockService::applied(uint64_t index, const AppliedBatch& applied) {
   if (!queue_.empty() || !context_.wanted.empty()) context_.has_news = true;
   ahead_.clear();
   for (const LockKey& lock : unpinned_) readers_.note_change(lock);
+  readers_.note_expired(applied.expired);
   readers_.report();
   gathering_.committed(context_.now.mono - proposed_at_, context_.now.mono);
   for (PendingAnswer& pending : std::exchange(proposed_, {})) {

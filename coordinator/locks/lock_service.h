@@ -50,6 +50,7 @@ class LockService {
   void submit(LeaderRequest request);
   void leave(const WaiterId& waiter);  // [waiter-leaves]
   void give_back(const protocol::LockGiveBack& grant);
+  void listen(ConnId link, const protocol::Listeners& listeners);  // [locks-tracked]
   [[nodiscard]] LockParticipant& participant() { return participant_; }
   void link_closed(ConnId link);
   void forget_waiters(ConnId link);

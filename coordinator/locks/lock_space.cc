@@ -97,6 +97,7 @@ Result<AppliedBatch> LockSpace::apply(uint64_t index, const LockBatch& batch, ui
     if (Status fits = end_part(id, committed); !fits.ok()) return fits;
   }
   expire(time_);
+  applied.expired = std::exchange(expired_, {});
   return applied;
 }
 
@@ -295,6 +296,7 @@ Millis LockSpace::expire(Millis time) {
       // Perhaps some elements of a lock have expired, and others are left.
       if (const Lock* lock = find(db, key)) follow(db, key, lock->value_bytes, {});
     }
+    expired_.merge(expired);
   }
   return time;
 }
@@ -321,6 +323,7 @@ void LockSpace::expire_all(Millis due, engine::Ops& ops, size_t& removed) {
 
 void LockSpace::remove_if_expired(uint8_t db, std::string_view key) {
   if (find(db, key) == nullptr || deadline(db, key) > now_) return;
+  expired_.emplace(db, key);
   std::string drop;
   engine::append_op(drop, {engine::OpCode::drop, db, key, {}});
   static_cast<void>(apply_ops({{protocol::slot_of(key), drop}}, {}));  // a pinned lock stays

@@ -232,6 +232,7 @@ class LockSpace {
   std::unique_ptr<LockTable> locks_;
   std::unique_ptr<engine::Database> database_;
   std::vector<Dropped> dropped_;
+  std::set<LockKey> expired_;  // by the entry that is being applied
   std::map<TransactionId, Part> parts_;
   std::set<LockKey> pinned_;  // of all parts
   std::multiset<uint64_t> pinned_hashes_;

@@ -56,6 +56,7 @@ ReleasedLockEntries::ReleasedLockEntries(LockSpace& space, Millis time, uint64_t
 void ReleasedLockEntries::advance() {
   space_.now_ = std::max(space_.time_, time_);
   space_.time_ = std::max(space_.time_, space_.expire(time_));
+  space_.expired_.clear();  // nobody listened to such entries
 }
 
 bool ReleasedLockEntries::is_known(const LockCommand& command) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 
 #include "base/text.h"
 #include "engine/change/told_changes.h"
@@ -81,24 +82,48 @@ Micros ChannelBroker::free_at(const protocol::Listeners& told, Incarnation from)
 
 // Who hears that a version is known takes all earlier ones for known.
 void ChannelBroker::know(ConnId link, const protocol::Listeners& told, Incarnation from) {
-  Known known{link, told.version, free_at(told, from), published_after_};
+  Known known{link, told.version, free_at(told, from), needs_of(told)};
   for (const Known& earlier : known_) {
     if (earlier.link == link) known.at = std::max(known.at, earlier.at);
   }
-  known_.push_back(known);
+  known_.push_back(std::move(known));
+}
+
+// The records that have to be committed before the listeners are in force. Nobody broadcasts the changes that were
+// made before a prefix came, so no read may miss them afterwards [broadcast-after-commit].
+std::vector<ChannelBroker::Record> ChannelBroker::needs_of(const protocol::Listeners& told) {
+  std::vector<Record> needs = {{protocol::kUnshardedSlot, published_after_}};
+  const auto is_prefix = [](const auto& name) { return name.kind == ChannelKind::prefix && name.clients > 0; };
+  if (!own_slot() || std::ranges::none_of(told.names, is_prefix)) return needs;
+  Chains& chains = store_.chains();
+  for (const auto& [first, last] : view_.table.headed_by(view_.self)) {
+    for (Slot slot = first; slot <= last; ++slot) {
+      if (chains.committed(slot) == chains.applied(slot)) continue;
+      needs.push_back({slot, chains.applied(slot)});
+      chains.want_commit(slot, chains.applied(slot));
+    }
+  }
+  return needs;
 }
 
 // The record may be gone, because the slot has left this node or has started again.
-bool ChannelBroker::is_uncommitted(Sequence record) const {
-  constexpr Slot kSlot = protocol::kUnshardedSlot;
+bool ChannelBroker::is_uncommitted(Record record) const {
+  const auto [slot, sequence] = record;
   const Chains& chains = store_.chains();
-  return chains.committed(kSlot) < record && record <= chains.applied(kSlot) && view_.table.head(kSlot) == view_.self;
+  return chains.committed(slot) < sequence && sequence <= chains.applied(slot) && view_.table.head(slot) == view_.self;
+}
+
+bool ChannelBroker::any_uncommitted(std::span<const Record> records) const {
+  return std::ranges::any_of(records, [this](Record record) { return is_uncommitted(record); });
 }
 
 void ChannelBroker::send_late_answers() {
   const Micros now = view_.now.mono;
+  std::set<ConnId> waiting;  // an answer must not pass an earlier one on its link
   for (Known& known : known_) {
-    if (known.at <= now && is_uncommitted(known.needs)) known.at = now + kCommitRecheck;
+    if (known.at <= now && (waiting.contains(known.link) || any_uncommitted(known.needs)))
+      known.at = now + kCommitRecheck;
+    if (known.at > now) waiting.insert(known.link);
   }
   std::erase_if(known_, [&](const Known& known) {
     if (known.at <= now)
@@ -226,16 +251,18 @@ void ChannelBroker::describe(const Execution& request, protocol::ReplyWriter& re
 }
 
 void ChannelBroker::keys_changed(Slot slot, std::string_view ops, const Origin& by) {
+  const Record record{slot, store_.chains().applied(slot)};
+  bool is_broadcast = false;
+  const auto links_for = [&](std::optional<std::string_view> key) {
+    std::set<ConnId> links = listeners_.by_prefix(key);
+    is_broadcast = is_broadcast || !links.empty();
+    return links;
+  };
   const auto tell = [&](uint8_t, std::string_view key) {
-    invalidations_.changed(slot, key, store_.database()->hash_of(key), by);
-    if (!listeners_.any_prefix()) return;
-    for (const ConnId link : listeners_.by_prefix(key)) invalidations_.tell(link, key, by);
+    invalidations_.changed(record, key, store_.database()->hash_of(key), by, links_for(key));
   };
-  const auto tell_all = [&] {
-    invalidations_.changed_all(slot);
-    for (const ConnId link : listeners_.by_prefix(std::nullopt)) invalidations_.tell_all(link);
-  };
-  engine::for_each_told_change(ops, tell, tell_all);
+  engine::for_each_told_change(ops, tell, [&] { invalidations_.changed_all(record, links_for(std::nullopt)); });
+  if (is_broadcast && is_uncommitted(record)) store_.chains().want_commit(slot, record.sequence);
 }
 
 void ChannelBroker::script_ran(const Destination& to, protocol::ScriptRan&& ran) {
@@ -247,6 +274,7 @@ void ChannelBroker::script_ran(const Destination& to, protocol::ScriptRan&& ran)
 // A router can pause between two frames, and may have to tell each key to thousands of clients [fan-out-yields].
 void ChannelBroker::tell_invalidations() {
   constexpr size_t kFrameKeysMax = 32;
+  invalidations_.release([this](Record record) { return is_uncommitted(record); });
   for (const auto& [link, told] : invalidations_.take()) {
     protocol::Invalidated message;
     message.all = told.all;
@@ -263,7 +291,7 @@ void ChannelBroker::tell_invalidations() {
   }
 }
 
-void ChannelBroker::update() {
+void ChannelBroker::update(ConnId leader) {
   tell_invalidations();
   send_late_answers();
   if (own_slot()) headed_at_ = view_.now.mono;
@@ -271,16 +299,16 @@ void ChannelBroker::update() {
   if (const std::optional<protocol::Listeners> own = clients_.subscriptions().take_changes()) {
     listeners_.update(view_.identity.incarnation, kNoConn, *own, view_.now.mono);
     own_listeners_.change(*own, view_.now.mono, free_at(*own, 0));
-    own_needs_.emplace_back(own->version, published_after_);
+    own_needs_.emplace_back(own->version, needs_of(*own));
   }
-  while (!own_needs_.empty() && !is_uncommitted(own_needs_.front().second)) own_needs_.pop_front();
+  while (!own_needs_.empty() && !any_uncommitted(own_needs_.front().second)) own_needs_.pop_front();
   if (!own_needs_.empty()) own_listeners_.delay(own_needs_.front().first, view_.now.mono + kCommitRecheck);
   if (!own_listeners_.in_use()) return;
   const auto link_to = [this](MemberId id) {
     const bool is_absent = view_.table.member(id)->state == protocol::MemberState::absent;
     return is_absent ? kNoConn : members_.link_to(id).value_or(kNoConn);
   };
-  own_listeners_.update(view_.table.message(), view_.self, link_to, view_.now.mono);
+  own_listeners_.update(view_.table.message(), view_.self, link_to, leader, view_.now.mono);
 }
 
 }  // namespace chainring::node

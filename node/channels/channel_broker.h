@@ -39,7 +39,7 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
         reply_frames_(reply_frames),
         members_(members),
         clients_(clients),
-        own_listeners_(clients.subscriptions(), transport) {}
+        own_listeners_(clients.subscriptions(), clients.tracking(), transport) {}
 
   [[nodiscard]] static bool handles(protocol::FrameType type) {
     using enum protocol::FrameType;
@@ -74,26 +74,29 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
 
   // For clients that cache keys.
   [[nodiscard]] bool observes() const override { return invalidations_.any() || listeners_.any_prefix(); }
+  [[nodiscard]] bool broadcasts() const override { return listeners_.any_prefix(); }
   void keys_read(Slot slot, std::span<const uint64_t> hashes, const Origin& by) override {
     invalidations_.read(slot, hashes, by.link);
   }
   void keys_changed(Slot slot, std::string_view ops, const Origin& by) override;
   void script_ran(const Destination& to, protocol::ScriptRan&& ran) override;
 
-  // Call it once in a turn, behind Clients::flush().
-  void update();
-  [[nodiscard]] bool has_work() const {
-    return invalidations_.any_pending() || deliveries_.has_work();
-  }  // for update()
+  // Call it once in a turn, behind Clients::flush(). `leader` is the link to the leading coordinator, or kNoConn.
+  void update(ConnId leader);
+  [[nodiscard]] bool has_work() const {  // for update()
+    return invalidations_.any_pending() || deliveries_.has_work() ||
+           invalidations_.can_release([this](Record record) { return is_uncommitted(record); });
+  }
   [[nodiscard]] Micros next_tick() const;
 
  private:
+  using Record = Invalidations::Record;
   // Listeners that are known here, and are told so when others have no lease on their channels any more.
   struct Known {
     ConnId link = kNoConn;
     uint64_t version = 0;
     Micros at = 0;
-    Sequence needs = 0;  // published_after_ when the listeners came
+    std::vector<Record> needs;  // see needs_of()
   };
   struct LateAnswer {
     Micros at = 0;
@@ -108,7 +111,9 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   void know(ConnId link, const protocol::Listeners& told, Incarnation from);
   [[nodiscard]] Micros free_at(const protocol::Listeners& told, Incarnation from);
   void send_late_answers();
-  [[nodiscard]] bool is_uncommitted(Sequence record) const;  // of kUnshardedSlot
+  [[nodiscard]] std::vector<Record> needs_of(const protocol::Listeners& told);
+  [[nodiscard]] bool is_uncommitted(Record record) const;
+  [[nodiscard]] bool any_uncommitted(std::span<const Record> records) const;
   void tell_invalidations();
 
   const NodeView& view_;
@@ -125,8 +130,9 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   std::vector<LateAnswer> late_answers_;
   // The last record of kUnshardedSlot that was uncommitted when a message was published there [messages-in-line].
   Sequence published_after_ = 0;
-  std::deque<std::pair<uint64_t, Sequence>> own_needs_;  // the same as Known::needs, by version of the own listeners
-  TableVersion table_version_ = 0;                       // and since when, as far as free_at() knows
+  std::deque<std::pair<uint64_t, std::vector<Record>>>
+      own_needs_;                   // the same as Known::needs, by version of the own listeners
+  TableVersion table_version_ = 0;  // and since when, as far as free_at() knows
   Micros table_applied_at_ = 0;
   std::optional<Slot> own_slot_;
   TableVersion own_slot_as_of_ = 0;

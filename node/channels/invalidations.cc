@@ -21,20 +21,37 @@ void Invalidations::tell(ConnId link, std::string_view key, const Origin& by) {
   pending_[link].keys.push_back({std::string(key), link == by.link ? by.client : 0});
 }
 
-void Invalidations::changed(Slot slot, std::string_view key, uint64_t hash, const Origin& by) {
-  const auto at = readers_.find(SlotKey{slot, hash});
+void Invalidations::changed(Record record, std::string_view key, uint64_t hash, const Origin& by,
+                            const std::set<ConnId>& broadcast) {
+  for (const ConnId link : broadcast) held_[record.slot].push_back({record.sequence, link, std::string(key), by});
+  const auto at = readers_.find(SlotKey{record.slot, hash});
   if (at == readers_.end()) return;
-  for (const ConnId link : at->second) tell(link, key, by);
+  for (const ConnId link : at->second) {
+    if (!broadcast.contains(link)) tell(link, key, by);
+  }
   readers_.erase(at);
 }
 
-void Invalidations::changed_all(Slot slot) {
+void Invalidations::changed_all(Record record, const std::set<ConnId>& broadcast) {
+  for (const ConnId link : broadcast) held_[record.slot].push_back({record.sequence, link, std::nullopt, {}});
   for (auto at = readers_.begin(); at != readers_.end();) {
     const auto here = at++;
-    if (here->first.slot != slot) continue;
-    for (const ConnId link : here->second) tell_all(link);
+    if (here->first.slot != record.slot) continue;
+    for (const ConnId link : here->second) {
+      if (!broadcast.contains(link)) tell_all(link);
+    }
     readers_.erase(here);
   }
+}
+
+void Invalidations::release(const std::function<bool(Record)>& is_uncommitted) {
+  for (auto& [slot, changes] : held_) {
+    for (; !changes.empty() && !is_uncommitted({slot, changes.front().sequence}); changes.pop_front()) {
+      const Held& change = changes.front();
+      change.key ? tell(change.link, *change.key, change.by) : tell_all(change.link);
+    }
+  }
+  std::erase_if(held_, [](const auto& slot) { return slot.second.empty(); });
 }
 
 // A client's own change must not hide that of another client [own-changes-silent].

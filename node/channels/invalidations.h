@@ -1,10 +1,18 @@
 // At the head of a slot: the keys that clients of this node and of routers cache (CLIENT TRACKING), and what these have
 // to be told of changes. A key is told once; to hear of it again, its reader reads it again [invalidate-once].
 //
+// A process with BCAST clients is told only when the change is committed [broadcast-after-commit].
+//
 // Pure. Thread-safety: none; one owner. Limits: kKeysMax keys. When there are more, everybody is told to forget all.
+// The changes that wait are those of uncommitted records, which have their own limit [memory-backpressure].
 #pragma once
 
+#include <algorithm>
+#include <deque>
+#include <functional>
 #include <map>
+#include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -23,13 +31,22 @@ class Invalidations {
   static constexpr size_t kKeysMax = 1'000'000;
 
   void read(Slot slot, std::span<const uint64_t> hashes, ConnId by);
-  // The key has changed, or all keys of the slot.
-  void changed(Slot slot, std::string_view key, uint64_t hash, const Origin& by);
-  void changed_all(Slot slot);
-  // The process at the other end is to be told of the key, whether it has read it or not.
-  void tell(ConnId link, std::string_view key, const Origin& by);
-  void tell_all(ConnId link) { pending_[link].all = true; }
+  // A record has changed the key, or all keys of its slot. The processes at `broadcast` are told whether they have read
+  // it or not, but only after release().
+  struct Record {
+    Slot slot = 0;
+    Sequence sequence = 0;
+  };
+  void changed(Record record, std::string_view key, uint64_t hash, const Origin& by, const std::set<ConnId>& broadcast);
+  void changed_all(Record record, const std::set<ConnId>& broadcast);
   void forget_link(ConnId link);
+
+  // These two are about the changes that wait, and whose records are no longer uncommitted.
+  [[nodiscard]] bool can_release(const auto& is_uncommitted) const {
+    return std::ranges::any_of(
+        held_, [&](const auto& slot) { return !is_uncommitted(Record{slot.first, slot.second.front().sequence}); });
+  }
+  void release(const std::function<bool(Record)>& is_uncommitted);
 
   [[nodiscard]] bool any() const { return !readers_.empty(); }
 
@@ -46,6 +63,17 @@ class Invalidations {
   [[nodiscard]] std::map<ConnId, Told> take();  // names each key once
 
  private:
+  struct Held {
+    Sequence sequence = 0;
+    ConnId link = kNoConn;
+    std::optional<std::string> key;  // nullopt: all keys
+    Origin by;
+  };
+
+  void tell(ConnId link, std::string_view key, const Origin& by);
+  void tell_all(ConnId link) { pending_[link].all = true; }
+
+  std::map<Slot, std::deque<Held>> held_;  // none is empty
   boost::unordered_flat_map<SlotKey, std::vector<ConnId>, SlotKeyHash> readers_;
   std::map<ConnId, Told> pending_;
 };

@@ -134,6 +134,8 @@ class KeyObserver : public ReplyReceiver {
  public:
   // Whether it wants to hear of changes.
   [[nodiscard]] virtual bool observes() const = 0;
+  // Whether some changes are reported only when they are committed [broadcast-after-commit].
+  [[nodiscard]] virtual bool broadcasts() const = 0;
   // `hashes`: of the keys, by engine::Database::hash_of().
   virtual void keys_read(Slot slot, std::span<const uint64_t> hashes, const Origin& by) = 0;
   virtual void keys_changed(Slot slot, std::string_view ops, const Origin& by) = 0;

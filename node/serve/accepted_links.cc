@@ -51,8 +51,8 @@ void AcceptedLinks::on_handshake(ConnId conn, std::span<const std::string> said)
   members_.note_accepted(peer.who.incarnation, conn);
   if (!peer.is_router()) store_.chains().learner().ask_on_new_link();  // the peer may be the source of a copy
   store_.chains().acknowledgements().repeat_reports_to(view_.member_of(peer.who.incarnation));
-  const bool is_short = memory_state_ != protocol::MemoryState();
-  if (is_short && peer.is_router()) reply_frames_.send(conn, FrameType::memory_state, memory_state_);
+  if (state_ != protocol::NodeState() && peer.is_router())
+    protocol::send_frame(transport_, conn, FrameType::node_state, state_);
   if (peer.is_router()) send_users(conn);
   on_peer_event({NetEvent::Kind::input, conn}, peer);
 }
@@ -399,10 +399,10 @@ void AcceptedLinks::pass_on(ConnId conn, const Peer& peer, const protocol::Frame
   if (said.kind == Kind::call || said.kind == Kind::redirected) reply_frames_.send(conn, frame.type, passed);
 }
 
-void AcceptedLinks::tell_memory_state(const protocol::MemoryState& memory_state) {
-  if (std::exchange(memory_state_, memory_state) == memory_state) return;
+void AcceptedLinks::tell_state(const protocol::NodeState& state) {
+  if (std::exchange(state_, state) == state) return;
   for (const auto& [conn, peer] : peers_) {
-    if (peer.is_router()) reply_frames_.send(conn, FrameType::memory_state, memory_state_);
+    if (peer.is_router()) protocol::send_frame(transport_, conn, FrameType::node_state, state_);
   }
 }
 

@@ -61,7 +61,7 @@ class AcceptedLinks {
   [[nodiscard]] Micros next_tick() const;
 
   // Tells routers when this has changed.
-  void tell_memory_state(const protocol::MemoryState& memory_state);
+  void tell_state(const protocol::NodeState& state);
   // A right has been revoked. Sends the list to routers and to nodes that listen to channels, now and on their later
   // links, ahead of all further replies and messages [requests-state-revision].
   void tell_users(std::shared_ptr<const protocol::Users> users);
@@ -136,7 +136,7 @@ class AcceptedLinks {
   Log& log_;
   std::unordered_map<ConnId, Peer> peers_;
   std::vector<ConnId> waiting_;                   // they go on in the next turn
-  protocol::MemoryState memory_state_;            // as told to routers
+  protocol::NodeState state_;                     // as told to routers
   std::shared_ptr<const protocol::Users> users_;  // as of the last revocation; nullptr before the first
   bool has_blocked_ = false;                      // any peer may be blocked
   Micros recheck_at_ = kNever;                    // of blocked peers

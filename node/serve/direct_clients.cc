@@ -144,6 +144,7 @@ void DirectClients::client_gone(session::ClientId client) {
 
 // When this node has missed an epoch, another head may have served the slot meanwhile.
 void DirectClients::forget_keys_elsewhere() {
+  clients_.tracking().follow_map(view_.table.message());
   if (clients_.tracking().keys() == 0) return;
   const Chains& chains = store_.chains();
   tracked_in_.resize(kSlotCount);

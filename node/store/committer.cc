@@ -26,7 +26,9 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
     // Messages leave from here, so the answer does, too, behind them [channel-order].
     const bool publishes = ops.noted(engine::Ops::kMessage);
     // The same if a member is short of memory. The next write must find that a deletion has helped [deleted-is-free].
-    const bool by_tail = requested.tail_answers && !publishes && !reply.empty() &&
+    // And if the writer may cache the key, so that it gets the invalidation together with the reply.
+    const bool invalidates = requested.client != 0 && observer_ != nullptr && observer_->broadcasts();
+    const bool by_tail = requested.tail_answers && !publishes && !invalidates && !reply.empty() &&
                          !chains_.acknowledgements().pressure_behind(requested.slot);
     if (by_tail) record.request = requested.to.request;
     record.came_at = requested.to.came_at;

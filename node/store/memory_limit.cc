@@ -111,7 +111,7 @@ void MemoryLimit::set_may_evict(bool may_evict) {
   if (!may_evict_) ceiling_.reset();
 }
 
-protocol::MemoryState MemoryLimit::memory_state() const {
+protocol::NodeState MemoryLimit::memory_state() const {
   if (evicts()) return {};
   return {is_full(), chains_.acknowledgements().near_limit()};
 }

@@ -59,7 +59,7 @@ class MemoryLimit {
   // Whether commands that need memory are refused at present, under a policy that evicts nothing.
   [[nodiscard]] bool refuses_growth(Slot slot) const { return !evicts() && is_short(slot); }
   // The same about all slots of this node, for routers.
-  [[nodiscard]] protocol::MemoryState memory_state() const;
+  [[nodiscard]] protocol::NodeState memory_state() const;
   // Whether this member makes heads refuse writes, under any policy. As of check().
   [[nodiscard]] bool refuses_writes() const {
     return chains_.acknowledgements().near_limit() || need_ == protocol::MemoryNeed::refuse;

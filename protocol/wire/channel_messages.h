@@ -22,7 +22,13 @@ enum class ChannelKind : uint8_t {
 };
 inline constexpr size_t kChannelKinds = 4;
 
+// The leader gets prefixes of at most so many bytes from each process, with kPrefixOverheadBytes for each. Instead of
+// more, it gets the empty prefix.
+inline constexpr size_t kLockPrefixBytesMax = 4096;
+inline constexpr size_t kPrefixOverheadBytes = 64;
+
 // To a node: what the sender's clients listen to. The first one on a link is `whole`, and so replaces what was known.
+// From kGrowthVersion on, the leader gets whole lists of prefixes too [locks-tracked].
 struct Listeners {
   struct Name {
     ChannelKind kind = ChannelKind::channel;
@@ -37,7 +43,7 @@ struct Listeners {
   void fields(auto& a) { a(version, whole, events, names); }
 };
 
-// The node knows of the listeners up to that version.
+// The node or the leader knows of the listeners up to that version.
 struct ListenersKnown {
   uint64_t version = 0;
   void fields(auto& a) { a(version); }

@@ -46,7 +46,7 @@ enum class FrameType : uint16_t {
   try_again = 25,      // node -> router: TryAgain
   stop_waiting = 26,   // router -> node: StopWaiting
   piece = 27,          // router <-> node: Piece
-  memory_state = 28,   // node -> router: MemoryState
+  node_state = 28,     // node -> router: NodeState
   routers = 29,        // coordinator -> router: RouterList
   records = 30,        // member -> successor: Records
   ack = 31,            // successor -> predecessor: Ack
@@ -75,17 +75,17 @@ enum class FrameType : uint16_t {
   trace_query = 48,   // head -> head: TraceQuery
   trace_answer = 49,  // the other way: TraceAnswer
   // Channels: protocol/wire/channel_messages.h.
-  listeners = 50,        // router or node -> node: Listeners
+  listeners = 50,        // router or node -> node or leader: Listeners
   listeners_known = 51,  // the other way: ListenersKnown
   published = 52,        // node -> router or node: Published
-  invalidated = 53,      // node -> router: Invalidated
+  invalidated = 53,      // node or leader -> router: Invalidated
   between_routers = 54,  // router -> node -> other routers: BetweenRouters
   script_ran = 55,       // node -> router: ScriptRan
   // Messages that slots keep, from wire version 35 on.
   delivery = 56,          // head -> router or node: Delivery, then the text
   delivered_wanted = 57,  // node -> router or node: DeliveredWanted
   delivered = 58,         // router or node -> node: Delivered
-  listeners_missed = 59,  // node -> router or node: ListenersMissed
+  listeners_missed = 59,  // node or leader -> router or node: ListenersMissed
   // Waiting for locks: protocol/wire/lock_messages.h.
   lock_wait = 60,        // router or node -> coordinator: LockWait, then the command
   lock_wait_reply = 61,  // the other way: LockWaitReply, then the reply

@@ -382,12 +382,16 @@ struct StopWaiting {
   void fields(auto& a) { a(slot, waiter); }
 };
 
-// A node tells routers when this changes, so that they refuse writes when these are queued in a transaction.
-struct MemoryState {
-  bool full = false;        // it refuses writes that need memory in the slots that it heads
-  bool near_limit = false;  // the heads of its other slots do [memory-backpressure]
-  void fields(auto& a) { a(full, near_limit); }
-  friend bool operator==(const MemoryState&, const MemoryState&) = default;
+// A node tells routers when this changes. With full memory, they refuse writes when these are queued in a transaction.
+struct NodeState {
+  bool full = false;         // it refuses writes that need memory in the slots that it heads
+  bool near_limit = false;   // the heads of its other slots do [memory-backpressure]
+  bool lacks_lease = false;  // so it serves nothing, although its link works [cannot-serve]
+  void fields(auto& a) {
+    a(full, near_limit);
+    if (a.version() >= kGrowthVersion) a(lacks_lease);
+  }
+  friend bool operator==(const NodeState&, const NodeState&) = default;
 };
 
 // A command for many slots at once [slot-coverage]: DBSIZE, KEYS, RANDOMKEY, FLUSHALL, or a step of SCAN. The command's

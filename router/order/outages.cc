@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/release.h"
 #include "protocol/error_kind.h"
 #include "session/client/connections.h"
 
@@ -57,10 +58,24 @@ void Outages::note_timeout(Place place) {
 // Without a leading coordinator, the leases of all nodes run out.
 bool Outages::is_down(Place place) const {
   if (const auto until = down_until_.find(place); until != down_until_.end() && now_.mono < until->second) return true;
-  const Lane* const head = links_.open_lane(place);
-  if (head == nullptr || (links_.lease() != 0 && now_.mono > links_.granted_at() + links_.lease())) return true;
-  return is_slot(place) &&
-         (links_.has_lapsed(head->member()) || table_.message().stopped || table_.range(place).next_epoch != 0);
+  return !hears_leader() || !has_working_head(place);
+}
+
+bool Outages::has_working_head(Place place) const {
+  Lane* const head = links_.open_lane(place);
+  if (head == nullptr || !is_slot(place)) return head != nullptr;
+  return !links_.has_lapsed(head->member()) && !head->node_state().lacks_lease && !table_.message().stopped &&
+         table_.range(place).next_epoch == 0;
+}
+
+// Before kGrowthVersion, nodes do not say whether they have a lease, and the leader's silence has to stand for that.
+session::Availability::Sight Outages::sight() const {
+  const auto works = [this](Place place) { return has_working_head(place); };
+  const bool may_have_leases = hears_leader() || links_.transport().version().current() >= kGrowthVersion;
+  const bool has_head = table_.has_ranges() && table_.placement().has_one_slot()
+                            ? works(protocol::kUnshardedSlot)
+                            : std::ranges::any_of(table_.message().ranges, works, &protocol::TableRange::first);
+  return {may_have_leases && has_head, hears_leader(), links_.lease()};
 }
 
 bool Outages::is_down(std::span<const Place> places) const {

@@ -11,6 +11,7 @@
 #include <unordered_map>
 
 #include "router/operation/operation.h"
+#include "session/outage/availability.h"
 
 namespace chainring::router {
 
@@ -32,6 +33,9 @@ class Outages {
 
   // Whether one of the places cannot serve, as far as this router knows. An empty list stands for all slots.
   [[nodiscard]] bool is_down(std::span<const Place> places) const;
+  // What this router can do at present [cannot-serve], and when that changes by the clock alone.
+  [[nodiscard]] session::Availability::Sight sight() const;
+  [[nodiscard]] Micros next_change() const { return hears_leader() ? leader_heard_until() : kNever; }
   // The deadline of a request that is sent on now.
   [[nodiscard]] Micros renewed_deadline() const { return now_.mono + timeout_; }
   // The deadline of the client's latest request. For a failing client, the time in its input buffer counts.
@@ -55,6 +59,11 @@ class Outages {
   };
 
   [[nodiscard]] bool is_down(Place place) const;
+  [[nodiscard]] bool has_working_head(Place place) const;
+  [[nodiscard]] Micros leader_heard_until() const {
+    return links_.lease() == 0 ? kNever : links_.granted_at() + links_.lease();
+  }
+  [[nodiscard]] bool hears_leader() const { return now_.mono < leader_heard_until(); }
 
   session::Clients& clients_;
   Links& links_;

@@ -88,7 +88,7 @@ void Channels::announce_listeners(Micros now) {
     const Lane* const lane = links_.member_lane(member);
     return lane == nullptr ? kNoConn : lane->conn();
   };
-  listener_links_.update(table_.message(), kNoMember, link_to, now);
+  listener_links_.update(table_.message(), kNoMember, link_to, links_.leader().conn(), now);
 }
 
 }  // namespace chainring::router

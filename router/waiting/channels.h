@@ -22,7 +22,7 @@ class Channels {
         dispatcher_(dispatcher),
         table_(table),
         self_(self),
-        listener_links_(clients.subscriptions(), transport) {}
+        listener_links_(clients.subscriptions(), clients.tracking(), transport) {}
 
   // REQUIRES: its type is invalidated, script_ran, or one that session::ListenerLinks takes.
   void on_frame(Lane& lane, const protocol::Frame& frame, Micros now);

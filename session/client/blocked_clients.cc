@@ -191,6 +191,27 @@ bool BlockedClients::unblock(ClientId id, std::string_view error) {
   return true;
 }
 
+std::vector<ClientId> BlockedClients::oldest_first() const {
+  std::vector<ClientId> ids;
+  ids.reserve(clients_.size());
+  for (const auto& [id, blocked] : clients_) ids.push_back(id);
+  std::ranges::sort(ids);
+  return ids;
+}
+
+// A try that is in flight, or that is repeated anyway, has its own timeout.
+void BlockedClients::fail_waits_for_keys() {
+  for (const ClientId id : oldest_first()) {
+    const Blocked& blocked = clients_.at(id);
+    if (!blocked.under_way && blocked.poll_after == 0) unblock(id, protocol::errors::kClusterDown);
+  }
+}
+
+void BlockedClients::check_waits_without_leader() {
+  for (const ClientId id : oldest_first())
+    clients_.at(id).waits_for_lock() ? unblock(id, protocol::errors::kClusterDown) : try_again(id);
+}
+
 void BlockedClients::tick(bool writes_paused) {
   for (const ClientId id : std::exchange(gave_up_, {})) env_.backend.stop_waiting(id);
   std::vector<ClientId> over, again;

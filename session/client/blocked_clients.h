@@ -33,6 +33,11 @@ class BlockedClients {
   bool try_again(ClientId client);
   // Ends the wait with this error, or without one as if its time were up. Returns whether the client waited.
   bool unblock(ClientId id, std::string_view error = {});
+  // These two are for outages [cannot-serve]. The first fails the clients that wait for a head to wake them. The second
+  // fails those that wait for a lock, and lets the others find out by a new try whether their heads are still in
+  // charge.
+  void fail_waits_for_keys();
+  void check_waits_without_leader();
   // The arguments of the command in which the client waits; empty if it does not wait. Lifetime: that of the wait.
   [[nodiscard]] std::vector<std::string_view> request_of(ClientId client) const;
   void watch_for_end(Client& client);
@@ -63,6 +68,7 @@ class BlockedClients {
   };
 
   Blocked& add(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args);
+  [[nodiscard]] std::vector<ClientId> oldest_first() const;
   void send_try(Client& client, Blocked& blocked);
   void finish(Client& client, std::string_view reply);
   void set_timer(ClientId client, Blocked& blocked, Micros at);

@@ -14,7 +14,6 @@ constexpr size_t kPendingRequestBytes = 384;
 constexpr size_t kWatchedKeyBytes = 128;
 // A client that has to log in is closed when it leaves so many bytes of replies unread.
 constexpr size_t kOutputBeforeLoginMax = size_t{16} * 1024;
-constexpr std::string_view kLoadingReply = "-LOADING Redis is loading the dataset in memory\r\n";
 
 bool may_have_errors(std::string_view reply) {
   return reply.starts_with('-') || reply.starts_with('*') || reply.starts_with('%');

@@ -25,6 +25,8 @@ inline constexpr uint64_t kNewcomerRepliesMax = 16;
   return command.has(protocol::kPubSub) && command.routing == protocol::Routing::session;
 }
 
+inline constexpr std::string_view kLoadingReply = "-LOADING Redis is loading the dataset in memory\r\n";
+
 class Connections {
  public:
   // The memory of a client beside its buffers, its entries in tables included.

@@ -4,6 +4,7 @@
 #include "protocol/command/sentinel.h"
 #include "protocol/redis_version.h"
 #include "session/commands/commands.h"
+#include "session/outage/availability.h"
 
 namespace chainring::session {
 namespace {
@@ -114,6 +115,7 @@ void hello(CommandContext& call) {
 
 void ping(CommandContext& call) {
   if (call.args.size() > 2) return call.reply.error(protocol::errors::wrong_arity("ping"));
+  if (call.clients.availability().is_loading()) return call.reply.raw(kLoadingReply);
   if (call.client.options.resp == RespVersion::resp2 && call.client.listens) {
     call.reply.array(2);
     call.reply.bulk("pong");

@@ -6,6 +6,7 @@
 #include "base/settings/percentiles.h"
 #include "protocol/redis_version.h"
 #include "session/commands/commands.h"
+#include "session/outage/availability.h"
 #include "session/settings/setting_overrides.h"
 
 namespace chainring::session {
@@ -128,7 +129,10 @@ void append_only_log(Clients& clients, InfoWriter& out) {
 // Clients and frameworks wait for loading:0. As in Redis, the last save counts from the start.
 void persistence(Clients& clients, InfoWriter& out) {
   const Now now = clients.env().now;
-  zeros(out, {"loading", "async_loading", "current_cow_peak", "current_cow_size", "current_cow_size_age"});
+  const bool is_loading = clients.availability().is_loading();
+  out.field("loading", is_loading ? 1 : 0);
+  if (is_loading) out.field("loading_eta_seconds", 1);  // libraries ask again after this time
+  zeros(out, {"async_loading", "current_cow_peak", "current_cow_size", "current_cow_size_age"});
   out.field("current_fork_perc", "0.00");
   zeros(out, {"current_save_keys_processed", "current_save_keys_total", "rdb_changes_since_last_save"});
   InfoWriter saves;  // only routers tell of any

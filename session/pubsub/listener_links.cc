@@ -51,6 +51,7 @@ std::optional<protocol::Published> ListenerLinks::on_frame(ConnId link, const pr
     subscriptions_.deliver(*published);
     return published;
   }
+  if (broadcasts_.on_frame(link, frame)) return std::nullopt;
   if (frame.type == FrameType::listeners_known) {
     if (const auto known = frame.read<protocol::ListenersKnown>()) on_known(link, known->version);
   } else if (frame.type == FrameType::listeners_missed) {
@@ -102,6 +103,7 @@ void ListenerLinks::change(const protocol::Listeners& changes, Micros now, Micro
   version_ = changes.version;
   if (known_here > now) known_here_.emplace_back(changes.version, known_here);
   for (const auto& [id, node] : nodes_) tell(node.link, changes);
+  broadcasts_.change(changes, now);
 }
 
 void ListenerLinks::delay(uint64_t version, Micros until) {
@@ -130,7 +132,7 @@ void ListenerLinks::on_missed(ConnId link, const protocol::ListenersMissed& miss
 }
 
 void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
-                           const std::function<ConnId(MemberId)>& link_to, Micros now) {
+                           const std::function<ConnId(MemberId)>& link_to, ConnId leader, Micros now) {
   send_confirmations(now);
   due_at_ = is_full() ? now + kFullInterval / 10 : kNever;
   if (map.version != map_version_) follow_map(map, self, now);
@@ -144,7 +146,21 @@ void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
     node.informed_in = map_version_;
     node.informed_of = settled_;
   }
+  if (broadcasts_.in_use()) broadcasts_.update(informed_nodes(self), leader, now);
+  due_at_ = std::min(due_at_, broadcasts_.next_tick());
   settle(now);
+}
+
+BroadcastSources::Nodes ListenerLinks::informed_nodes(MemberId self) const {
+  const auto is_informed = [](const Node& node) { return node.is_live && node.has_answered; };
+  BroadcastSources::Nodes found{{}, false, last_member_, last_loss_};
+  for (const auto& [id, node] : nodes_) {
+    if (is_informed(node)) found.informed.push_back(node.link);
+  }
+  found.lacks_head = std::ranges::any_of(chains_, [&](const std::vector<MemberId>& chain) {
+    return chain.front() != self && !is_informed(nodes_.at(chain.front()));
+  });
+  return found;
 }
 
 // Two nodes may have two links. A later link gets a higher version, by which the node ignores late frames of the other.
@@ -235,6 +251,7 @@ void ListenerLinks::settle(Micros now) {
     known = known_here_.front().first - 1;
     due_at_ = std::min(due_at_, known_here_.front().second);
   }
+  known = std::min(known, broadcasts_.confirmable(now));
   for (const auto& [id, node] : nodes_) {
     const bool is_needed = node.link != kNoConn || (node.heads && !node.is_given_up);
     const bool may_return = node.is_live && node.is_in_chain && now < node.answered_at + kPatience;

@@ -2,7 +2,7 @@
 // confirms a subscription when they know of it [subscribe-confirmed]. It takes each message once [messages-kept], and
 // closes the subscribers that may have missed one [gap-closes].
 //
-// Thread-safety: none; one owner. The Subscriptions and the Transport are not owned and outlive it.
+// Thread-safety: none; one owner. What the constructor gets is not owned and outlives it.
 #pragma once
 
 #include <functional>
@@ -10,6 +10,7 @@
 #include "protocol/wire/delivery_messages.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/messages.h"
+#include "session/pubsub/broadcast_sources.h"
 #include "session/pubsub/subscriptions.h"
 
 namespace chainring::session {
@@ -23,8 +24,8 @@ class ListenerLinks {
   // A process that is full of messages says so to all nodes at this interval [messages-wait].
   static constexpr Micros kFullInterval = 100 * kMicrosPerMilli;
 
-  ListenerLinks(Subscriptions& subscriptions, Transport& transport)
-      : subscriptions_(subscriptions), transport_(transport) {}
+  ListenerLinks(Subscriptions& subscriptions, Tracking& tracking, Transport& transport)
+      : subscriptions_(subscriptions), transport_(transport), broadcasts_(subscriptions, tracking, transport) {}
 
   // Tells what Subscriptions::take_changes() has returned. The changes are in force at `known_here` at the earliest.
   void change(const protocol::Listeners& changes, Micros now, Micros known_here = 0);
@@ -33,9 +34,9 @@ class ListenerLinks {
   // Whether there was any change. Before that, update() has nothing to do.
   [[nodiscard]] bool in_use() const { return version_ != 0; }
   // Call it once in a turn, after change() and on_frame(). `self` is kNoMember at a router. `link_to` returns kNoConn
-  // while the link to that member is down.
+  // while the link to that member is down, and `leader` is kNoConn while the link to the leading coordinator is.
   void update(const protocol::TableMessage& map, MemberId self, const std::function<ConnId(MemberId)>& link_to,
-              Micros now);
+              ConnId leader, Micros now);
   [[nodiscard]] Micros next_tick() const { return due_at_; }
   [[nodiscard]] bool is_full() const { return subscriptions_.is_full() && in_use(); }
 
@@ -73,11 +74,13 @@ class ListenerLinks {
   void follow_map(const protocol::TableMessage& map, MemberId self, Micros now);
   void check_for_loss(const protocol::TableMessage& map);
   void check_for_gap(Node& node, Micros now);
+  [[nodiscard]] BroadcastSources::Nodes informed_nodes(MemberId self) const;
   void settle(Micros now);
   void send_confirmations(Micros now);
 
   Subscriptions& subscriptions_;
   Transport& transport_;
+  BroadcastSources broadcasts_;
   std::map<MemberId, Node> nodes_;
   uint64_t version_ = 0;
   uint64_t settled_ = 0;

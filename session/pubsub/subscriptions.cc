@@ -1,5 +1,7 @@
 #include "session/pubsub/subscriptions.h"
 
+#include <algorithm>
+
 #include "base/settings/keyspace_events.h"
 #include "protocol/slot.h"
 #include "session/client/connections.h"
@@ -115,6 +117,23 @@ const Subscriptions::Names& Subscriptions::names(ClientId client, Kind kind) con
   static const Names kNone;
   const auto own = clients_.find(client);
   return own == clients_.end() ? kNone : own->second[static_cast<size_t>(kind)];
+}
+
+bool Subscriptions::has_prefix_in_force(ClientId client) const {
+  return std::ranges::any_of(names(client, Kind::prefix), [&](const std::string& prefix) {
+    return listeners_[static_cast<size_t>(Kind::prefix)].at(prefix).clients.at(client) <= known_;
+  });
+}
+
+std::vector<std::string> Subscriptions::covering_prefixes(size_t bytes_max) const {
+  std::vector<std::string> prefixes;
+  size_t bytes = 0;
+  for (const auto& [prefix, listened] : listeners_[static_cast<size_t>(Kind::prefix)]) {
+    bytes += prefix.size() + protocol::kPrefixOverheadBytes;
+    if (bytes > bytes_max) return {std::string()};
+    prefixes.push_back(prefix);
+  }
+  return prefixes;
 }
 
 std::optional<protocol::Listeners> Subscriptions::take_changes() {

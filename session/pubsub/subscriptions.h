@@ -45,6 +45,11 @@ class Subscriptions {
   [[nodiscard]] size_t clients() const { return clients_.size(); }
   [[nodiscard]] size_t names(Kind kind) const { return listeners_[static_cast<size_t>(kind)].size(); }
 
+  // Whether the nodes know of any of the client's prefixes.
+  [[nodiscard]] bool has_prefix_in_force(ClientId client) const;
+  // All prefixes, or only the empty one if they take more bytes, as protocol::kLockPrefixBytesMax counts them.
+  [[nodiscard]] std::vector<std::string> covering_prefixes(size_t bytes_max) const;
+
   // What has changed since the last call; nullopt for nothing.
   [[nodiscard]] std::optional<protocol::Listeners> take_changes();
   [[nodiscard]] protocol::Listeners next_version() { return {++version_, false, events_, {}}; }  // without a change

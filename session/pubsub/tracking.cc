@@ -1,5 +1,6 @@
 #include "session/pubsub/tracking.h"
 
+#include <algorithm>
 #include <iterator>
 
 #include "session/client/connections.h"
@@ -11,6 +12,9 @@ using protocol::CommandId;
 using protocol::ReplyWriter;
 using protocol::RespVersion;
 using Kind = protocol::ChannelKind;
+
+// Of the changes that wait behind one request. Beyond it, the client is told to discard everything.
+constexpr size_t kRepeatedKeysMax = 1024;
 
 std::vector<std::string> keys_of(const protocol::CommandSpec& command, std::span<const std::string_view> args) {
   std::vector<size_t> positions;
@@ -44,7 +48,7 @@ void Tracking::on_found(Client& client, std::string_view reply) {
   connections_.complete(client, position, protocol::error_reply(kNoSuchClient));
 }
 
-// Who is told of prefixes waits until all nodes know them, like a subscriber.
+// A client with prefixes waits until all nodes know them, like a subscriber. Its next reads must not run before that.
 void Tracking::begin(Client& client, uint64_t position, Mode mode) {
   Mode& present = clients_[client.id].mode;
   if (mode.broadcasts && mode.prefixes.empty()) mode.prefixes.emplace_back();
@@ -55,6 +59,7 @@ void Tracking::begin(Client& client, uint64_t position, Mode mode) {
   present = std::move(mode);
   if (!present.broadcasts) return connections_.complete(client, position, "+OK\r\n");
   subscriptions_.confirm_later({client.id, position}, "+OK\r\n");
+  connections_.hold(client, HoldReason::order);
 }
 
 // Its entries in keys_ go with the next change of each key.
@@ -82,6 +87,19 @@ bool Tracking::caches_reads(ClientId client) {
   return mode.opts_in ? said : !(mode.opts_out && said);
 }
 
+// As in Redis, the commands of CLIENT do not count, and a transaction counts as one command.
+void Tracking::note_other_command(ClientId client, const protocol::CommandSpec& command) {
+  if (tracks(client) && command.id != CommandId::multi && !command.name.starts_with("client"))
+    clients_.at(client).mode.caching = false;
+}
+
+void Tracking::note_named(Ticket ticket, const protocol::CommandSpec& command, const std::vector<std::string>& keys) {
+  if (!clients_.at(ticket.client).mode.broadcasts) return;
+  Request& request = open(ticket);
+  request.named.insert(request.named.end(), keys.begin(), keys.end());
+  request.reads_unnamed |= protocol::runs_script(command) || protocol::touches_other_keys(command);
+}
+
 void Tracking::note_read(Ticket ticket, std::string key) {
   const auto [reader, is_new] = keys_[key].try_emplace(ticket.client, 0);
   ++reader->second;
@@ -97,6 +115,7 @@ bool Tracking::track_request(Ticket ticket, const protocol::CommandSpec& command
   const bool runs_script = protocol::runs_script(command);
   std::vector<std::string> keys = keys_of(command, args);
   if (keys.empty() && !runs_script) return false;
+  note_named(ticket, command, keys);
   if (protocol::may_write(command)) open(ticket).writes.insert(keys.begin(), keys.end());
   if (!caches) return false;
   if (runs_script) {
@@ -118,6 +137,7 @@ bool Tracking::track_transaction(Ticket ticket, const protocol::LazyTransaction&
   bool runs_scripts = false;
   for (const protocol::QueuedCommand& command : transaction->commands) {
     const std::vector<std::string> keys = keys_of(*command.spec, command.args);
+    note_named(ticket, *command.spec, keys);
     if (protocol::runs_script(*command.spec)) {
       runs_scripts = true;
       named.insert(named.end(), keys.begin(), keys.end());
@@ -178,17 +198,34 @@ void Tracking::tell_behind_reply(Ticket ticket, bool failed) {
     const auto reader = readers->second.find(client);
     if (reader != readers->second.end() && reader->second > 0) --reader->second;
   }
+  if (keys_.size() > kKeysMax) drop_surplus_key();
   // An earlier head has run the scripts, and is lost.
   const bool unknown = done.runs_scripts && !done.distrusted && !failed;
   if (done.all_changed || unknown) return tell_to_forget(client, nullptr);
   if (done.runs_scripts && done.distrusted) done.changed.insert(done.named.begin(), done.named.end());
   if (done.distrusted) done.changed.insert(done.reads.begin(), done.reads.end());
-  if (done.changed.empty() && keys_.size() > kKeysMax) {
-    done.changed.insert(keys_.begin()->first);
-    items_ -= keys_.begin()->second.size();
-    keys_.erase(keys_.begin());
-  }
   tell_changes(client, {done.changed.begin(), done.changed.end()});
+}
+
+void Tracking::drop_surplus_key() {
+  const std::string key = keys_.begin()->first;
+  for (const ClientId reader : take_interested(key, 0)) tell_changes(reader, {key});
+}
+
+// Its own changes are in the order of its requests anyway.
+void Tracking::repeat_behind_requests(ClientId client, Tracker& tracker, const Changes& changes) {
+  for (auto& [position, request] : tracker.open) {
+    const auto repeat = [&changed = request.changed, client](const Changes::value_type& change) {
+      if (change.second != client) changed.emplace(change.first);
+    };
+    if (request.reads_unnamed) std::ranges::for_each(changes, repeat);
+    for (const std::string& key : request.named) {
+      if (const auto change = changes.find(key); change != changes.end()) repeat(*change);
+    }
+    if (request.changed.size() <= kRepeatedKeysMax) continue;
+    request.changed.clear();
+    request.all_changed = true;
+  }
 }
 
 // Who is reading the key stays, and is told again behind the reply. A client that has gone over to BCAST mode since it
@@ -257,8 +294,9 @@ void Tracking::tell_changes(ClientId client, std::vector<std::string> keys) {
 void Tracking::tell_to_forget(ClientId client, const std::vector<std::string>* keys) {
   const Mode* const mode = this->mode(client);
   if (mode == nullptr) return;
-  // FLUSHALL and lost heads concern many slots, one after the other. Who has heard nothing since has nothing to forget.
-  if (Client* const reader = connections_.find(client); keys == nullptr && reader != nullptr) {
+  // FLUSHALL and lost heads concern many slots, one after the other. A client that has read nothing since has nothing
+  // to forget, unless it has BCAST and may have read through another connection.
+  if (Client* const reader = connections_.find(client); keys == nullptr && reader != nullptr && !mode->broadcasts) {
     if (std::exchange(reader->forgot_all_at, reader->completed) == reader->completed) return;
   }
   const ClientId told = mode->redirect == 0 ? client : mode->redirect;
@@ -301,17 +339,29 @@ bool Tracking::tell_redirected(const protocol::Redirected& redirected) {
   return true;
 }
 
-void Tracking::invalidate(const protocol::Invalidated& invalidated) {
-  if (invalidated.all) {
-    for (auto& [client, tracker] : clients_) {
-      for (auto& [position, request] : tracker.open) request.distrusted = true;  // also what is being read
-      if (!tells_behind(client, std::nullopt)) tell_to_forget(client, nullptr);
-    }
-    return;
+void Tracking::discard_all(Whose whose) {
+  for (auto& [client, tracker] : clients_) {
+    const bool broadcasts = tracker.mode.broadcasts;
+    if (broadcasts ? !subscriptions_.has_prefix_in_force(client) : whose == Whose::broadcast) continue;
+    for (auto& [position, request] : tracker.open)  // also what is being read
+      (broadcasts ? request.all_changed : request.distrusted) = true;
+    if (!tells_behind(client, std::nullopt)) tell_to_forget(client, nullptr);
   }
+}
+
+// [invalidate-once]. The end of a move changes no rule, but a process that was cut off may have missed a move and the
+// one back.
+void Tracking::follow_map(const protocol::TableMessage& map) {
+  Layout layout{map.generation, map.last_loss, map.move.era, map.rules, map.lock_prefixes};
+  if (layout != layout_) forget_keys([](std::string_view) { return true; });
+  layout_ = std::move(layout);
+}
+
+void Tracking::invalidate(const protocol::Invalidated& invalidated) {
+  if (invalidated.all) return discard_all(Whose::all);
   std::map<ClientId, std::vector<std::string>> told;
   std::set<ClientId> writers;
-  std::set<std::string_view> sorted;
+  Changes sorted;
   for (const protocol::Invalidated::Key& changed : invalidated.keys) {
     const ClientId spared = ignores_own_changes(changed.by) ? changed.by : 0;
     for (const ClientId client : take_interested(changed.key, spared)) {
@@ -319,11 +369,12 @@ void Tracking::invalidate(const protocol::Invalidated& invalidated) {
       told[client].emplace_back(changed.key);
     }
     writers.insert(changed.by);
-    sorted.insert(changed.key);
+    sorted.emplace(changed.key, changed.by);
   }
   // Thousands of clients may track one prefix, so its keys are collected once for all but the writers [fan-out-yields].
   std::map<std::string_view, std::vector<std::string>> keys_of_prefix;
-  for (const auto& [client, tracker] : clients_) {
+  for (auto& [client, tracker] : clients_) {
+    if (tracker.mode.broadcasts) repeat_behind_requests(client, tracker, sorted);
     for (const std::string& prefix : tracker.mode.prefixes) {
       if (writers.contains(client)) {
         for (const auto& [key, by] : invalidated.keys) {
@@ -332,11 +383,12 @@ void Tracking::invalidate(const protocol::Invalidated& invalidated) {
         }
         continue;
       }
-      const auto fits = [&prefix](std::string_view key) { return key.starts_with(prefix); };
-      const auto first = sorted.lower_bound(prefix);
-      if (first == sorted.end() || !fits(*first)) continue;
-      std::vector<std::string>& keys = keys_of_prefix[prefix];
-      if (keys.empty()) keys.assign(first, std::find_if_not(first, sorted.end(), fits));
+      const auto fits = [&](auto at) { return at != sorted.end() && at->first.starts_with(prefix); };
+      auto at = sorted.lower_bound(prefix);
+      if (!fits(at)) continue;
+      const auto [collected, is_new] = keys_of_prefix.try_emplace(prefix);
+      std::vector<std::string>& keys = collected->second;
+      for (; is_new && fits(at); ++at) keys.emplace_back(at->first);
       connections_.count_deliveries(keys.size(), 0);
       tell_to_forget(client, &keys);
     }
@@ -348,14 +400,25 @@ void Tracking::redirect_is_broken(const protocol::Redirected& redirected) {
   Mode* const mode = this->mode(redirected.reader);
   if (mode == nullptr || mode->redirect != redirected.told) return;
   mode->broken = true;
-  const Client* const client = connections_.find(redirected.reader);
-  if (client == nullptr || client->options.resp == RespVersion::resp2) return;
-  std::string text;
-  ReplyWriter broken(text, client->options.resp);
-  broken.push(2);
-  broken.bulk("tracking-redir-broken");
-  broken.id(redirected.told);
-  connections_.push(redirected.reader, text);
+  Client* const client = connections_.find(redirected.reader);
+  if (client == nullptr || client->state.closing) return;
+  if (client->options.resp == RespVersion::resp3) {
+    std::string text;
+    ReplyWriter broken(text, client->options.resp);
+    broken.push(2);
+    broken.bulk("tracking-redir-broken");
+    broken.id(redirected.told);
+    connections_.push(redirected.reader, text);
+  }
+  if (!mode->elsewhere) return;
+  connections_.close_after_replies(*client);
+  client->holds.has(HoldReason::blocked) ? connections_.kill(*client) : connections_.remove_if_done(*client);
+}
+
+void Tracking::close_redirected() {
+  for (const auto& [client, tracker] : clients_) {
+    if (tracker.mode.elsewhere) redirect_is_broken({client, tracker.mode.redirect, false, {}});
+  }
 }
 
 void Tracking::forget_keys(const std::function<bool(std::string_view key)>& gone) {

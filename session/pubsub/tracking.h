@@ -4,13 +4,18 @@
 // which may wait for earlier requests. So a key that changes while it is being read is told once more, behind the reply
 // [invalidation-order]. What a client changes itself is told behind the reply to that request, as Redis does.
 //
+// A client with BCAST reads at any member, also through other connections. It is told when a change is committed, and
+// once more behind each request that names the key and is in flight then [broadcast-after-commit].
+//
 // Thread-safety: none; owned by the Clients. Limits: kKeysMax keys; beyond it, one is told to be forgotten for
 // each that comes.
 #pragma once
 
 #include <functional>
+#include <tuple>
 #include <utility>
 
+#include "protocol/wire/table_messages.h"
 #include "session/pubsub/subscriptions.h"
 
 namespace chainring::session {
@@ -71,8 +76,18 @@ class Tracking {
   [[nodiscard]] std::vector<protocol::Redirected> take_redirected() { return std::exchange(redirected_, {}); }
   // Tells a client of this process. Returns false when it is not here.
   bool tell_redirected(const protocol::Redirected& redirected);
-  // Nobody has the client that was to be told.
+  // The client that was to be told was not found. If it belongs to another process, it may only be out of reach. So
+  // the client that caches the keys is closed then [redirect-closes].
   void redirect_is_broken(const protocol::Redirected& redirected);
+  // The same for all clients that redirect to other processes.
+  void close_redirected();
+  // Tells clients to discard everything, because changes may have gone unreported.
+  enum class Whose : uint8_t { all, broadcast };
+  void discard_all(Whose whose);
+  // Call it for each command that passes neither track_request() nor track_transaction(), and is not queued.
+  void note_other_command(ClientId client, const protocol::CommandSpec& command);
+  // Call it for each new cluster map. Clients forget their keys if the heads cannot know who has read them.
+  void follow_map(const protocol::TableMessage& map);
   // Clients are told to forget the cached keys for which `gone` is true, since nobody tells of their changes any more.
   void forget_keys(const std::function<bool(std::string_view key)>& gone);
 
@@ -82,7 +97,8 @@ class Tracking {
     std::set<std::string, std::less<>> writes;
     bool writes_all = false;
     bool runs_scripts = false;                   // and nobody has told yet what they read
-    std::vector<std::string> named;              // by those
+    std::vector<std::string> named;              // by those; with BCAST, by the whole request
+    bool reads_unnamed = false;                  // with BCAST: it may read other keys too
     bool distrusted = false;                     // all that it reads is told behind the reply,
     bool all_changed = false;                    // or that all keys have changed,
     std::set<std::string, std::less<>> changed;  // or else these
@@ -93,6 +109,13 @@ class Tracking {
   };
   using Readers = std::map<ClientId, uint32_t>;  // with the number of their requests that are reading it now
 
+  // What a cluster map says about the places of keys, and about losses.
+  using Layout = std::tuple<uint64_t, TableVersion, uint64_t, std::vector<std::string>, std::vector<std::string>>;
+  using Changes = std::map<std::string_view, ClientId>;  // keys, and who has changed them
+
+  void note_named(Ticket ticket, const protocol::CommandSpec& command, const std::vector<std::string>& keys);
+  static void repeat_behind_requests(ClientId client, Tracker& tracker, const Changes& changes);
+  void drop_surplus_key();
   void begin(Client& client, uint64_t position, Mode mode);
   [[nodiscard]] Request& open(Ticket ticket) { return clients_.at(ticket.client).open[ticket.position]; }
   [[nodiscard]] Request* find_open(Ticket ticket);
@@ -113,6 +136,7 @@ class Tracking {
   std::map<std::string, Readers, std::less<>> keys_;
   size_t items_ = 0;
   std::vector<protocol::Redirected> redirected_;
+  Layout layout_;
 };
 
 }  // namespace chainring::session

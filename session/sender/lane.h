@@ -143,7 +143,7 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
 
   [[nodiscard]] AnswerTimes& times() { return times_; }
   [[nodiscard]] const AnswerTimes& times() const { return times_; }
-  [[nodiscard]] protocol::MemoryState& memory() { return memory_; }  // as the node has reported it on this link
+  [[nodiscard]] protocol::NodeState& node_state() { return node_state_; }  // as the node has reported it on this link
 
   [[nodiscard]] size_t unsent() const {
     return open() ? transport_.unsent(conn_) + pieces_.bytes() + batch_.bytes() : 0;
@@ -172,7 +172,7 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   protocol::Batch batch_{protocol::FrameType::request};
   peer::PieceSender pieces_;
   AnswerTimes times_;
-  protocol::MemoryState memory_;
+  protocol::NodeState node_state_;
   // By id, from first_id_ on: nullptr for an item that was answered out of order, &forgotten_ for one that was
   // forgotten and is still owed.
   Fifo<InFlight*> window_;

@@ -109,8 +109,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::StopWaiting>(payload);
     case piece:
       return check_message<protocol::Piece>(payload);
-    case memory_state:
-      return check_message<protocol::MemoryState>(payload);
+    case node_state:
+      return check_message<protocol::NodeState>(payload);
     case memory_level:
       return check_message<protocol::MemoryLevel>(payload);
     case eviction_offer:

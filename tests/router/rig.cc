@@ -258,6 +258,11 @@ void Rig::take_frames(Peer& peer) {
       protocol::CutNumber cut;
       reader(cut);
       peer.cuts.emplace_back(cut.number, peer.request_frames);
+    } else if (frame.type == protocol::FrameType::listeners && peer.conn == leader()) {
+      protocol::Listeners prefixes;
+      reader(prefixes);
+      if (leader_answers)
+        send_frame(peer.conn, protocol::FrameType::listeners_known, protocol::ListenersKnown{prefixes.version});
     } else if (frame.type == protocol::FrameType::crashed) {
       ++forwarded_crashes_;
     } else if (frame.type == protocol::FrameType::large_ping) {

@@ -211,8 +211,13 @@ bool LockFixture::grant(const Origin& origin, std::string_view body, std::string
 }
 
 void LockFixture::send(ConnId, protocol::FrameType type, std::string_view payload) {
+  if (type == protocol::FrameType::listeners_known || type == protocol::FrameType::listeners_missed) {
+    invalidated += type == protocol::FrameType::listeners_known ? "known;" : "missed;";
+    return;
+  }
   REQUIRE(type == protocol::FrameType::invalidated);
   const auto message = decode<protocol::Invalidated>(payload).value();
+  if (message.all) invalidated += "all;";
   for (const auto& [name, by] : message.keys) invalidated += concat(name, " by ", by, ';');
 }
 

@@ -40,4 +40,22 @@ TEST_CASE_METHOD(LockFixture, "LockReaders: the answer to a repeated request is 
   CHECK(invalidated == "lock:a by 0;");
 }
 
+TEST_CASE_METHOD(LockFixture, "LockReaders: a process with a prefix hears of every change, read or not",
+                 "[locks-tracked]") {
+  run("SET lock:old me PX 5000");
+  submit("SET lock:early me PX 9000");
+  turn();
+  service->listen(99, {1, true, 0, {{protocol::ChannelKind::prefix, "lock:o", 1}}});
+  CHECK(invalidated.empty());
+  settle();
+  CHECK(std::exchange(invalidated, {}) == "known;");
+  run("SET lock:a me PX 9000");
+  run("LOCK ACQUIRE lock:other me 9000");
+  CHECK(std::exchange(invalidated, {}) == "lock:other by 0;");
+  pass(5001);
+  CHECK(std::exchange(invalidated, {}) == "lock:old by 0;");
+  change_leader();
+  CHECK(invalidated == "missed;");
+}
+
 }  // namespace chainring::coordinator

@@ -337,4 +337,55 @@ TEST_CASE("Node: routers with a prefix of the key are told of every change") {
   CHECK(forgotten(scene, router) == Said{"*"});
 }
 
+TEST_CASE("Node: a change is broadcast when every member has it", "[broadcast-after-commit]") {
+  Scene scene;
+  scene.serve({kSelf, kOther});
+  const ConnId successor = scene.successor();
+  const ConnId router = scene.router();
+  listen(scene, router, ChannelKind::prefix, "", 1, true);
+  ask_tracked(scene, router, 1, {"GET", "k"});
+  scene.say(scene.client(), "SET k v");
+  CHECK(forgotten(scene, router).empty());
+  SECTION("the tail acknowledges") { scene.acknowledge(successor, protocol::slot_of("k"), 1); }
+  SECTION("another head takes over") {
+    scene.table(1, {kSelf, kOther}, 2, {kOther, kSelf});
+    CHECK(forgotten(scene, router).empty());
+    scene.table(2, {kOther, kSelf});
+  }
+  CHECK(forgotten(scene, router) == Said{"k 0"});
+}
+
+TEST_CASE("Node: a prefix is in force when the changes before it are committed", "[broadcast-after-commit]") {
+  Scene scene;
+  scene.serve({kSelf, kOther});
+  const ConnId successor = scene.successor();
+  const ConnId router = scene.router();
+  scene.say(scene.client(), "SET k v");
+  listen(scene, router, ChannelKind::prefix, "k", 1, true);
+  scene.pass(50'000);
+  CHECK_FALSE(hears(scene, router, protocol::FrameType::listeners_known));
+  scene.acknowledge(successor, protocol::slot_of("k"), 1);
+  scene.pass(2'000);
+  CHECK(hears(scene, router, protocol::FrameType::listeners_known));
+}
+
+TEST_CASE("Node: without a lease it tells its routers, and its own clients stop waiting", "[cannot-serve]") {
+  Scene scene;
+  scene.serve({kSelf}, kSecond);
+  const ConnId router = scene.router();
+  const ConnId caches = scene.client(), worker = scene.client();
+  for (const std::string_view line : {"HELLO 3", "CLIENT TRACKING ON", "GET k"}) scene.say(caches, line);
+  CHECK(scene.say(worker, "BLPOP jobs 0").empty());
+  scene.advance(kSecond);
+  const std::vector<Frame> frames = scene.frames(router);
+  const auto state = std::ranges::find(frames, protocol::FrameType::node_state, &Frame::type);
+  REQUIRE(state != frames.end());
+  CHECK(decode<protocol::NodeState>(state->payload, kWireVersion).value().lacks_lease);
+  scene.advance(kSecond);
+  CHECK(scene.net.take_output(caches) == ">2\r\n$10\r\ninvalidate\r\n_\r\n");
+  CHECK(scene.net.take_output(worker).empty());
+  scene.advance(2 * kSecond);
+  CHECK(scene.net.take_output(worker).starts_with("-CLUSTERDOWN"));
+}
+
 }  // namespace chainring::node

@@ -53,7 +53,7 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("StopWaiting", FrameType::stop_waiting, StopWaiting{});
   visit("HoldRequests", FrameType::hold_requests, HoldRequests{});
   visit("Piece", FrameType::piece, Piece{});
-  visit("MemoryState", FrameType::memory_state, MemoryState{});
+  visit("MemoryState", FrameType::node_state, NodeState{});  // released records have this name
   visit("MemoryLevel", FrameType::memory_level, MemoryLevel{});
   visit("EvictionOffer", FrameType::eviction_offer, EvictionOffer{});
   visit("KeysRead", FrameType::keys_read, KeysRead{});

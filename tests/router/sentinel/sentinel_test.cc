@@ -309,4 +309,28 @@ TEST_CASE_METHOD(SentinelScene, "HandOver: a pipeline that arrives in pieces run
 }
 
 }  // namespace
+TEST_CASE_METHOD(SentinelScene, "Sentinel: a router that is lost disconnects the clients that it sends elsewhere",
+                 "[sentinel-disconnects]") {
+  const ConnId asker = client_of(kOwn), idle = client_of(kOwn), admin = client_of(kOwn);
+  const ConnId listener = subscriber_of(kOwn, "SUBSCRIBE +switch-master");
+  const ConnId direct = client_of(kOther);  // its host has never asked
+  REQUIRE(ask(asker, "SENTINEL GET-MASTER-ADDR-BY-NAME any") == address_reply(kOwn));
+  for (const ConnId client : {idle, direct}) ask(client, "PING");
+  ask(admin, "CONFIG GET port");
+  const bool has_other = GENERATE(true, false);
+  if (!has_other) list(State::healthy, State::down);
+  rig.accept_links(false);
+  rig.break_link(1);
+  rig.advance(kLease - 1);
+  CHECK(is_open(idle));
+  rig.advance(2);
+  CHECK(is_open(idle) == !has_other);
+  for (const ConnId client : {asker, admin, listener, direct}) CHECK(is_open(client));
+
+  const ConnId returning = client_of(kOwn);
+  rig.advance(7000);
+  CHECK(is_open(returning) == !has_other);
+  for (const ConnId client : {asker, admin, direct}) CHECK(is_open(client));
+}
+
 }  // namespace chainring::router

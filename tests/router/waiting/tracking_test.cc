@@ -191,4 +191,27 @@ TEST_CASE("Router: a transaction over several slots that heads cannot track is n
   CHECK(rig.read(client).find(told(key)) != std::string::npos);
 }
 
+TEST_CASE("Router: a client with BCAST discards everything whenever a source may have left out a change",
+          "[broadcast-gaps][doubt-discards]") {
+  const std::string discard = ">2\r\n$10\r\ninvalidate\r\n_\r\n";
+  Rig rig;
+  rig.publish(rig.table({1}));
+  const ConnId client = caching_client(rig, {"BCAST"});
+  rig.know_listeners(1);
+  rig.advance(1000);
+  CHECK(rig.read(client).ends_with("+OK\r\n"));
+  const MemberId source = GENERATE(MemberId{1}, kNoMember);
+  rig.accept_links(false);
+  rig.break_link(source);
+  CHECK(rig.read(client) == discard);
+  rig.advance(500);
+  CHECK(rig.read(client) == discard);
+  rig.accept_links(true);
+  rig.advance(2000);
+  rig.know_listeners(1);
+  CHECK(rig.read(client).ends_with(discard));
+  rig.advance(2000);
+  CHECK(rig.read(client).empty());
+}
+
 }  // namespace chainring::router

@@ -29,7 +29,7 @@ struct Subscribed {
     pass(0);
   }
   void pass(Micros time) {
-    links.update(map, kNoMember, [this](MemberId id) { return id == 1 ? link : kNoConn; }, now += time);
+    links.update(map, kNoMember, [this](MemberId id) { return id == 1 ? link : kNoConn; }, kNoConn, now += time);
   }
   void next_map() {
     ++map.version;
@@ -49,7 +49,7 @@ struct Subscribed {
   }
 
   Rig rig;
-  ListenerLinks links{rig.clients.subscriptions(), rig.transport};
+  ListenerLinks links{rig.clients.subscriptions(), rig.clients.tracking(), rig.transport};
   protocol::TableMessage map;
   ConnId client = rig.connect();
   ConnId link = rig.connect();

@@ -126,7 +126,7 @@ TEST_CASE("ListenerLinks: a crash during a delivery blames the PUBLISH of that m
   Rig rig;
   const ConnId client = rig.connect();
   ask_and_confirm(rig, client, "PSUBSCRIBE *");
-  ListenerLinks links(rig.clients.subscriptions(), rig.transport);
+  ListenerLinks links(rig.clients.subscriptions(), rig.clients.tracking(), rig.transport);
   std::optional<RequestDigest> blamed;
   rig.transport.on_output = [&](ConnId) { blamed = Activity::request(); };
   const auto deliver = [&](std::string_view channel) {
@@ -145,7 +145,7 @@ TEST_CASE("ListenerLinks: a crash during a delivery blames the PUBLISH of that m
 TEST_CASE("ListenerLinks: listeners are known when nobody here has to wait for a lease any more", "[channel-order]") {
   Rig rig;
   const ConnId client = rig.connect();
-  ListenerLinks links(rig.clients.subscriptions(), rig.transport);
+  ListenerLinks links(rig.clients.subscriptions(), rig.clients.tracking(), rig.transport);
   rig.ask(client, "SUBSCRIBE a");
   const auto changes = rig.clients.subscriptions().take_changes();
   REQUIRE(changes);
@@ -153,16 +153,16 @@ TEST_CASE("ListenerLinks: listeners are known when nobody here has to wait for a
   protocol::TableMessage map;
   map.version = 1;
   map.ranges.emplace_back().epoch = 1;
-  links.update(map, kNoMember, {}, 1000);
+  links.update(map, kNoMember, {}, kNoConn, 1000);
   CHECK(rig.transport.take_output(client).empty());
   CHECK(links.next_tick() == 1500);
   SECTION("but not before the first cluster map") {
     ListenerLinks without_map(rig.clients.subscriptions(), rig.transport);
     without_map.change(*changes, 1000);
-    without_map.update({}, kNoMember, {}, 1500);
+    without_map.update({}, kNoMember, {}, kNoConn, 1500);
     CHECK(rig.transport.take_output(client).empty());
   }
-  links.update(map, kNoMember, {}, 1500);
+  links.update(map, kNoMember, {}, kNoConn, 1500);
   CHECK_FALSE(rig.transport.take_output(client).empty());
 }
 

@@ -29,6 +29,7 @@ struct CachingScene : Rig {
     ran.read = std::move(keys);
     clients.script_ran(script, ran);
   }
+  void confirm_prefixes() { clients.subscriptions().known(clients.subscriptions().take_changes().value().version); }
   std::string heard() { return transport.take_output(client); }
 
   ConnId client = kNoConn;
@@ -231,7 +232,7 @@ TEST_CASE("Clients: each key is told in a message of its own, or all with one pr
   CHECK(scene.heard() == "+OK\r\n" + forget("a") + forget({"b1", "b2"}));
 }
 
-TEST_CASE("Clients: a client of another router is told instead, once it was found there") {
+TEST_CASE("Clients: a client of another router is told instead, once it was found there", "[redirect-closes]") {
   CachingScene scene(kRouterTraits);
   const std::string missing = "-ERR The client ID you want redirect to does not exist\r\n";
   scene.backend.answer = [](const ClientRequest&) { return "$0\r\n\r\n"; };
@@ -253,7 +254,8 @@ TEST_CASE("Clients: a client of another router is told instead, once it was foun
   CHECK(scene.ask(scene.client, "CLIENT TRACKINGINFO").find("broken_redirect") == std::string::npos);
   scene.clients.tracking().redirect_is_broken(told[0]);
   CHECK(scene.heard() == ">2\r\n$21\r\ntracking-redir-broken\r\n:777\r\n");
-  CHECK(scene.ask(scene.client, "CLIENT TRACKINGINFO").find("broken_redirect") != std::string::npos);
+  scene.ask(scene.connect(), "PING");
+  CHECK(scene.clients.tracking().clients() == 0);  // the other client may live on, and miss this change
 
   // The other side of it.
   const ConnId other = scene.connect();
@@ -290,6 +292,55 @@ TEST_CASE("Clients: who is told to forget everything is told again only when it 
   scene.ask(scene.client, "GET k");
   scene.clients.tracking().invalidate(all);
   CHECK(scene.heard() == word);
+}
+
+TEST_CASE("Clients: with BCAST a change is repeated behind a read that was in flight", "[broadcast-after-commit]") {
+  CachingScene scene;
+  scene.backend.at_once = false;
+  const std::string_view read = GENERATE("GET k", "EVAL script 0");
+  scene.ask(scene.client, concat("CLIENT TRACKING ON BCAST\r\n", read));
+  CHECK(scene.backend.seen.empty());  // it would run before the heads know the prefix
+  scene.confirm_prefixes();
+  scene.ask(scene.connect(), "PING");
+  CHECK(scene.heard() == "+OK\r\n");
+  scene.change("k");
+  REQUIRE(scene.backend.seen.size() == 1);
+  scene.clients.complete(scene.backend.seen.back().ticket, bulk("old"));
+  CHECK(scene.heard() == forget("k") + bulk("old") + forget("k"));
+}
+
+TEST_CASE("Clients: with BCAST each flush is told, because other connections may have read", "[broadcast-gaps]") {
+  CachingScene scene;
+  scene.ask(scene.client, "CLIENT TRACKING ON BCAST");
+  scene.confirm_prefixes();
+  scene.heard();
+  for (int flush = 0; flush < 2; ++flush) {
+    scene.clients.tracking().invalidate({true, {}});
+    CHECK(scene.heard() == ">2\r\n$10\r\ninvalidate\r\n_\r\n");
+  }
+}
+
+TEST_CASE("Clients: CLIENT CACHING NO counts only for the next command") {
+  CachingScene scene;
+  for (const std::string_view line : {"CLIENT TRACKING ON OPTOUT", "CLIENT CACHING NO", "PING", "GET k"})
+    scene.ask(scene.client, line);
+  scene.change("k");
+  CHECK(scene.heard() == forget("k"));
+}
+
+TEST_CASE("Clients: the readers of a key that no longer fits are told, not the client that has displaced it") {
+  CachingScene scene;
+  scene.ask(scene.client, "CLIENT TRACKING ON");
+  scene.ask(scene.client, "GET 0");
+  const ConnId greedy = scene.connect();
+  scene.ask(greedy, "CLIENT TRACKING ON");
+  scene.backend.at_once = false;
+  scene.ask(greedy, "EVAL script 0");
+  std::vector<std::string> keys(Tracking::kKeysMax);
+  for (size_t i = 0; i < keys.size(); ++i) keys[i] = concat('k', i);
+  scene.read_by_script(scene.backend.seen.back().ticket, {keys.begin(), keys.end()});
+  scene.clients.complete(scene.backend.seen.back().ticket, ":1\r\n");
+  CHECK(scene.heard() == forget("0"));
 }
 
 }  // namespace chainring::session
