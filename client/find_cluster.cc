@@ -15,6 +15,7 @@
 #include "io/whole_file.h"
 #include "peer/peer_secrets.h"
 #include "protocol/command/words.h"
+#include "protocol/error_kind.h"
 #include "protocol/users/user.h"
 #include "server/config/config_file.h"
 #include "server/config/environment.h"
@@ -276,11 +277,15 @@ Result<std::vector<FoundCluster>> find_addresses(const ClusterOptions& options) 
 Result<FoundCluster> find_cluster(const ClusterOptions& options) {
   const Result<std::vector<FoundCluster>> addresses = find_addresses(options);
   if (!addresses) return addresses.status();
-  // The last address needs no probe, because the command itself reports a failure there.
-  return *std::find_if(addresses->begin(), addresses->end() - 1, [](const FoundCluster& found) {
+  const FoundCluster* loading = nullptr;  // it serves no keys, but answers the operator
+  for (const FoundCluster& found : *addresses) {
+    // The last choice needs no probe, because the command itself reports a failure there.
+    if (&found == &addresses->back() && loading == nullptr) break;
     const Status status = ask_once(found.endpoint, {"PING"}, kTryTimeout).status();
-    return status.ok() || status.code() == ErrorCode::invalid_argument;
-  });
+    if (status.ok() || status.code() == ErrorCode::invalid_argument) return found;
+    if (loading == nullptr && status.is(ErrorKind::loading)) loading = &found;
+  }
+  return loading != nullptr ? *loading : addresses->back();
 }
 
 Result<FoundCluster> find_cluster_for_users(const ClusterOptions& options) {

@@ -26,6 +26,7 @@ chainring_unit(warm ring)
 chainring_unit(hottest session session/commands/transactions.cc session/users/judge.cc session/users/revocations.cc)
 chainring_unit(warm_role session/commands session/users session/clients_handshake.cc session/clients_settings.cc
   session/diagnostics/port_statistics.cc session/pubsub/listener_links.cc session/pubsub/tracking.cc
+  session/pubsub/broadcast_sources.cc session/outage
   session/quarantine/quarantine.cc session/settings/setting_overrides.cc)
 
 chainring_unit(hottest node/store node/chain node/deduplication node/execution node/keys/request_keys.cc)

@@ -15,6 +15,7 @@
 #include "console/command_error.h"
 #include "io/entropy.h"
 #include "io/real_clock.h"
+#include "protocol/error_kind.h"
 
 namespace chainring::cli {
 namespace {
@@ -63,7 +64,8 @@ class FailoverConnection {
       if (io::read_mono() >= blocks_until + timeout * kMicrosPerMilli) return false;
       if (!has_several()) return true;
       const Result<client::RedisReply> pong = probe.command({"PING"}, kWaitProbeEvery);
-      return pong || !may_pass(pong.status());
+      // A router without slots may still reach the leader. If it does not, it ends the wait itself.
+      return pong || pong.status().is(ErrorKind::loading) || !may_pass(pong.status());
     };
     Result<client::RedisReply> reply =
         blocks_until == 0

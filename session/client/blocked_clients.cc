@@ -207,9 +207,14 @@ void BlockedClients::fail_waits_for_keys() {
   }
 }
 
-void BlockedClients::check_waits_without_leader() {
-  for (const ClientId id : oldest_first())
-    clients_.at(id).waits_for_lock() ? unblock(id, protocol::errors::kClusterDown) : try_again(id);
+void BlockedClients::fail_waits_for_locks() {
+  for (const ClientId id : oldest_first()) {
+    if (clients_.at(id).waits_for_lock()) unblock(id, protocol::errors::kClusterDown);
+  }
+}
+
+void BlockedClients::try_all_again() {
+  for (const ClientId id : oldest_first()) try_again(id);
 }
 
 void BlockedClients::tick(bool writes_paused) {

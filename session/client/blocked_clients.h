@@ -33,11 +33,10 @@ class BlockedClients {
   bool try_again(ClientId client);
   // Ends the wait with this error, or without one as if its time were up. Returns whether the client waited.
   bool unblock(ClientId id, std::string_view error = {});
-  // These two are for outages [cannot-serve]. The first fails the clients that wait for a head to wake them. The second
-  // fails those that wait for a lock, and lets the others find out by a new try whether their heads are still in
-  // charge.
+  // These three are for outages [cannot-serve].
   void fail_waits_for_keys();
-  void check_waits_without_leader();
+  void fail_waits_for_locks();
+  void try_all_again();
   // The arguments of the command in which the client waits; empty if it does not wait. Lifetime: that of the wait.
   [[nodiscard]] std::vector<std::string_view> request_of(ClientId client) const;
   void watch_for_end(Client& client);

@@ -10,7 +10,7 @@ namespace chainring::session {
 
 void Availability::update(Sight sight) {
   follow_service(sight.serves);
-  follow_leader(sight.hears_leader, sight.lease);
+  follow_leader(sight);
 }
 
 bool Availability::is_due(bool runs, Micros& at) const {
@@ -33,12 +33,15 @@ void Availability::follow_service(bool serves) {
 
 // Without the leader's cluster maps, this process cannot know whether its heads are still in charge. An election
 // usually ends before the second lease does.
-void Availability::follow_leader(bool hears_leader, Micros lease) {
+void Availability::follow_leader(Sight sight) {
+  const auto [serves, hears_leader, lease] = sight;
   const Micros now = env_.now.mono;
   if (!hears_leader && ask_again_at_ == kNever) doubt_at_ = now + lease;
   if (hears_leader || now >= doubt_at_) doubt_at_ = kNever;
   if (doubt_.update(!hears_leader && doubt_at_ == kNever, now)) tracking_.discard_all(Tracking::Whose::all);
-  if (is_due(!hears_leader, ask_again_at_)) blocked_.check_waits_without_leader();
+  if (!is_due(!hears_leader, ask_again_at_)) return;
+  blocked_.fail_waits_for_locks();
+  if (serves) blocked_.try_all_again();
 }
 
 }  // namespace chainring::session

@@ -46,7 +46,7 @@ class Availability {
   // For a timer that runs while `runs` holds. Returns true after each request-timeout-ms.
   [[nodiscard]] bool is_due(bool runs, Micros& at) const;
   void follow_service(bool serves);
-  void follow_leader(bool hears_leader, Micros lease);
+  void follow_leader(Sight sight);
 
   const Environment env_;
   BlockedClients& blocked_;

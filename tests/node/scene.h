@@ -186,13 +186,15 @@ class Scene {
   }
 
   std::vector<Frame> frames(ConnId conn) { return frames_in(net.take_output(conn)); }
-  // Leaves out the pings of a witness and the complaints about a silent link, which may come at any time.
-  static std::vector<Frame> frames_in(std::string_view bytes) {
+  // Leaves out the pings of a witness, the complaints about a silent link and the node's state, which may come at any
+  // time.
+  static std::vector<Frame> frames_in(std::string_view bytes, bool keeps_state = false) {
     std::vector<Frame> found;
     std::string_view rest = bytes;
     protocol::Frame frame;
     while (protocol::parse_frame(rest, frame) == protocol::FrameState::ready) {
-      if (frame.type != protocol::FrameType::timed_ping && frame.type != protocol::FrameType::unheard)
+      if (frame.type != protocol::FrameType::timed_ping && frame.type != protocol::FrameType::unheard &&
+          (keeps_state || frame.type != protocol::FrameType::node_state))
         found.push_back({frame.type, std::string(frame.payload), frame.version});
       rest.remove_prefix(frame.size);
     }

@@ -121,7 +121,8 @@ TEST_CASE("Router: without a leader it trusts no cache and asks again for its wa
           "[cannot-serve][doubt-discards]") {
   WaitingClients scene;
   const ConnId locker = scene.rig.connect();
-  scene.rig.request(locker, {"LOCK", "ACQUIRE", "lock:a", "me", "1000", "WAIT", "3600000"});
+  scene.rig.request(locker, {"LOCK", "ACQUIRE", "lock:a", "me", "TTL", "1000", "WAIT", "3600000"});
+  REQUIRE(scene.rig.lock_frames().size() == 1);
   scene.rig.leader_answers = false;
   scene.rig.advance(2 * WaitingClients::kLease);
   CHECK(scene.rig.read(scene.cache) == WaitingClients::kDiscardAll);

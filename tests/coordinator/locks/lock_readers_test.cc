@@ -50,7 +50,7 @@ TEST_CASE_METHOD(LockFixture, "LockReaders: a process with a prefix hears of eve
   settle();
   CHECK(std::exchange(invalidated, {}) == "known;");
   run("SET lock:a me PX 9000");
-  run("LOCK ACQUIRE lock:other me 9000");
+  run("LOCK ACQUIRE lock:other me TTL 9000");
   CHECK(std::exchange(invalidated, {}) == "lock:other by 0;");
   pass(5001);
   CHECK(std::exchange(invalidated, {}) == "lock:old by 0;");

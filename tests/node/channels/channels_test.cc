@@ -377,7 +377,7 @@ TEST_CASE("Node: without a lease it tells its routers, and its own clients stop 
   for (const std::string_view line : {"HELLO 3", "CLIENT TRACKING ON", "GET k"}) scene.say(caches, line);
   CHECK(scene.say(worker, "BLPOP jobs 0").empty());
   scene.advance(kSecond);
-  const std::vector<Frame> frames = scene.frames(router);
+  const std::vector<Frame> frames = Scene::frames_in(scene.net.take_output(router), true);
   const auto state = std::ranges::find(frames, protocol::FrameType::node_state, &Frame::type);
   REQUIRE(state != frames.end());
   CHECK(decode<protocol::NodeState>(state->payload, kWireVersion).value().lacks_lease);

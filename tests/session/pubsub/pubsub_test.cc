@@ -157,7 +157,7 @@ TEST_CASE("ListenerLinks: listeners are known when nobody here has to wait for a
   CHECK(rig.transport.take_output(client).empty());
   CHECK(links.next_tick() == 1500);
   SECTION("but not before the first cluster map") {
-    ListenerLinks without_map(rig.clients.subscriptions(), rig.transport);
+    ListenerLinks without_map(rig.clients.subscriptions(), rig.clients.tracking(), rig.transport);
     without_map.change(*changes, 1000);
     without_map.update({}, kNoMember, {}, kNoConn, 1500);
     CHECK(rig.transport.take_output(client).empty());
