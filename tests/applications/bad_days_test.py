@@ -90,6 +90,17 @@ class BadDays(unittest.TestCase):
                     and [one.get("ready") for one in status["coordinators"]] == [True] * 3)
         wait_for("all processes and copies", is_whole, 2 * PATIENCE_SECONDS, 0.3)
 
+    def leader(self):
+        coordinators = json.loads(self.ask(self.hosts[0], "RING", "STATUS", "JSON"))["coordinators"]
+        address = next(one["host"] for one in coordinators if one["state"] == "leader")
+        return next(host for host in self.hosts if host.address == address)
+
+    def take_snapshot(self, host):
+        self.running[host].signal_all(signal.SIGSTOP)
+        subprocess.run(["cp", "-a", self.directory / host.name, self.directory / f"{host.name}-snapshot"], check=True)
+        self.running[host].signal_all(signal.SIGCONT)
+        self.settle()
+
     def start_applications(self):
         """The Sentinels choose by the client's address, so machines are added until each host has got one."""
         unused = {host.address: host for host in self.hosts}
@@ -115,7 +126,8 @@ class BadDays(unittest.TestCase):
             application.add_job(host, number)
 
         def all_show(subjects, values):
-            return all(one.last.get(subject) in values(one, subject) for one in self.applications for subject in subjects)
+            return all(one.last.get(subject) in values(one, subject)
+                       for one in self.applications for subject in subjects)
 
         def current(application, subject):
             return {number, "none"} if application.own_host is lost and subject != "sentinel" else {number}
@@ -143,21 +155,20 @@ class BadDays(unittest.TestCase):
         self.start_applications()
         self.check_service("all is well")
 
-        restored = self.hosts[1]
-        self.running[restored].signal_all(signal.SIGSTOP)
-        subprocess.run(["cp", "-a", self.directory / restored.name, self.directory / "snapshot"], check=True)
-        self.running[restored].signal_all(signal.SIGCONT)
-        self.settle()
         for host in self.hosts:
+            self.take_snapshot(host)
             self.partition(host)
 
+        # The leader stays, so it remembers which entries the restored coordinator has had.
+        leader = self.leader()
+        restored = next(host for host in self.hosts if host is not leader)
         self.crash(restored)
         shutil.rmtree(self.directory / restored.name)
-        (self.directory / "snapshot").rename(self.directory / restored.name)
+        (self.directory / f"{restored.name}-snapshot").rename(self.directory / restored.name)
         self.start(restored)
         self.settle()
         self.check_service(f"{restored.name} is restored")
-        self.partition(self.hosts[0])  # so the restored coordinator is needed
+        self.partition(leader)  # so the restored coordinator is needed
 
         self.crash(*self.hosts)
         self.start(*self.hosts)

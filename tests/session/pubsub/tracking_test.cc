@@ -29,7 +29,10 @@ struct CachingScene : Rig {
     ran.read = std::move(keys);
     clients.script_ran(script, ran);
   }
-  void confirm_prefixes() { clients.subscriptions().known(clients.subscriptions().take_changes().value().version); }
+  void confirm_listeners() {
+    clients.subscriptions().known(clients.subscriptions().take_changes().value().version);
+    turn();
+  }
   std::string heard() { return transport.take_output(client); }
 
   ConnId client = kNoConn;
@@ -187,7 +190,7 @@ TEST_CASE("Clients: prefixes, one's own changes, and another client that is told
   const ConnId other = scene.connect();
   const std::string id = scene.ask(other, "CLIENT ID").substr(1);
   CHECK(scene.ask(scene.client, "CLIENT TRACKING ON BCAST PREFIX a NOLOOP").empty());
-  scene.clients.subscriptions().known(scene.clients.subscriptions().take_changes().value().version);
+  scene.confirm_listeners();
   CHECK(scene.heard() == "+OK\r\n");
   scene.change("abc");
   scene.change("b");
@@ -198,7 +201,7 @@ TEST_CASE("Clients: prefixes, one's own changes, and another client that is told
   scene.ask(scene.client, "CLIENT TRACKING OFF");
   scene.ask(scene.client, concat("CLIENT TRACKING ON REDIRECT ", id.substr(0, id.find('\r'))));
   scene.ask(other, "SUBSCRIBE __redis__:invalidate");
-  scene.clients.subscriptions().known(scene.clients.subscriptions().take_changes().value().version);
+  scene.confirm_listeners();
   scene.transport.take_output(other);
   scene.ask(scene.client, "GET k");
   scene.change("k");
@@ -218,7 +221,7 @@ TEST_CASE("Clients: each key is told in a message of its own, or all with one pr
   scene.ask(scene.client, "MGET b2 a");
   scene.ask(scene.client, "CLIENT TRACKING OFF");
   scene.ask(scene.client, "CLIENT TRACKING ON BCAST PREFIX b PREFIX a");
-  scene.clients.subscriptions().known(scene.clients.subscriptions().take_changes().value().version);
+  scene.confirm_listeners();
   scene.heard();
   scene.change_all({"b2", "a", "c", "b1", "a"});
   CHECK(scene.heard() == forget("a") + forget({"b1", "b2"}));
@@ -298,10 +301,9 @@ TEST_CASE("Clients: with BCAST a change is repeated behind a read that was in fl
   CachingScene scene;
   scene.backend.at_once = false;
   const std::string_view read = GENERATE("GET k", "EVAL script 0");
-  scene.ask(scene.client, concat("CLIENT TRACKING ON BCAST\r\n", read));
+  scene.send(scene.client, concat("CLIENT TRACKING ON BCAST\r\n", read, "\r\n"));
   CHECK(scene.backend.seen.empty());  // it would run before the heads know the prefix
-  scene.confirm_prefixes();
-  scene.ask(scene.connect(), "PING");
+  scene.confirm_listeners();
   CHECK(scene.heard() == "+OK\r\n");
   scene.change("k");
   REQUIRE(scene.backend.seen.size() == 1);
@@ -312,7 +314,7 @@ TEST_CASE("Clients: with BCAST a change is repeated behind a read that was in fl
 TEST_CASE("Clients: with BCAST each flush is told, because other connections may have read", "[broadcast-gaps]") {
   CachingScene scene;
   scene.ask(scene.client, "CLIENT TRACKING ON BCAST");
-  scene.confirm_prefixes();
+  scene.confirm_listeners();
   scene.heard();
   for (int flush = 0; flush < 2; ++flush) {
     scene.clients.tracking().invalidate({true, {}});
