@@ -221,6 +221,11 @@ class Installed(unittest.TestCase):
     def test_3_systemd_finds_nothing_wrong_with_the_units(self):
         self.assertEqual(inside("systemd-analyze", "verify", "--man=no", "chainring-host.service", *UNITS), "")
 
+    def test_3_systemd_lets_the_children_of_a_killed_parent_save(self):
+        """[one-shutdown]: With any other mode, it kills them at once, or after TimeoutStopSec."""
+        for unit in ("chainring-host.service", *UNITS):
+            self.assertEqual(unit_settings(unit)["KillMode"], "process", unit)
+
     def test_3_routers_stop_before_nodes_and_nodes_before_coordinators(self):
         told = inside("env", "SYSTEMD_LOG_LEVEL=debug", "systemd-analyze", "verify", "--man=no", *UNITS)
         units = re.split("(?:->|→) Unit ", told)[1:]  # newer versions of systemd print a real arrow
