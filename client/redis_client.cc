@@ -12,6 +12,8 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "io/net/own_addresses.h"
+#include "io/net/socket.h"
 #include "io/real_clock.h"
 #include "protocol/resp.h"
 
@@ -55,8 +57,20 @@ void RedisClient::Free::operator()(redisContext* context) const { redisFree(cont
 
 Result<RedisClient> RedisClient::open(const Address& address, const std::optional<io::TlsClientOptions>& tls,
                                       Millis timeout) {
-  std::unique_ptr<redisContext, Free> context(
-      redisConnectWithTimeout(address.host.c_str(), address.port, to_timeval(timeout)));
+  const auto dial = [&](const std::string& host) {
+    return std::unique_ptr<redisContext, Free>(
+        redisConnectWithTimeout(host.c_str(), address.port, to_timeval(timeout)));
+  };
+  std::unique_ptr<redisContext, Free> context = dial(address.host);
+  // Debian resolves the machine's own name to 127.0.1.1, where a host of that name does not listen [listens-as-listed].
+  if (context != nullptr && context->err == REDIS_ERR_IO && io::is_private_name(address.host)) {
+    for (const std::string& own : io::own_addresses()) {
+      std::unique_ptr<redisContext, Free> other = dial(own);
+      if (other == nullptr || other->err != 0) continue;
+      context = std::move(other);
+      break;
+    }
+  }
   const std::string where = concat(address.host, ':', address.port);
   if (context == nullptr) {
     return Status(ErrorCode::resource_exhausted, concat("cannot connect to ", where, ": out of memory"));

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <net/if.h>
+#include <netdb.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -41,6 +42,22 @@ std::vector<std::string> own_addresses() {
     std::memcpy(&address, entry->ifa_addr, size_of(address));
     if (is_loopback(address) || is_link_local(address)) continue;
     if (std::string host = host_text(address); std::ranges::count(hosts, host) == 0) hosts.push_back(std::move(host));
+  }
+  return hosts;
+}
+
+std::vector<std::string> addresses_of(const std::string& host) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* list = nullptr;
+  if (::getaddrinfo(host.c_str(), nullptr, &hints, &list) != 0) return {};
+  const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> owner(list, &::freeaddrinfo);
+  std::vector<std::string> hosts;
+  for (const addrinfo* entry = list; entry != nullptr; entry = entry->ai_next) {
+    if (entry->ai_family != AF_INET && entry->ai_family != AF_INET6) continue;
+    SocketAddress address{};
+    std::memcpy(&address, entry->ai_addr, std::min<size_t>(entry->ai_addrlen, sizeof address));
+    hosts.push_back(host_text(address));
   }
   return hosts;
 }

@@ -15,6 +15,9 @@ namespace chainring::io {
 // link-local ones.
 [[nodiscard]] std::vector<std::string> own_addresses();
 
+// All addresses that the name stands for; none if it does not resolve. Blocks like look_up_host().
+[[nodiscard]] std::vector<std::string> addresses_of(const std::string& host);
+
 // The address that a connection to `destination` would come from; nullopt if there is no route. Sends nothing.
 [[nodiscard]] std::optional<std::string> source_address(const SocketAddress& destination);
 

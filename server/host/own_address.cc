@@ -50,7 +50,7 @@ MachineNetwork read_machine_network() {
     const std::optional<io::SocketAddress> address = io::numeric_address(destination);
     return address ? io::source_address(*address) : std::nullopt;
   };
-  return {io::own_addresses(), own_host_name(), look_up, source_address};
+  return {io::own_addresses(), own_host_name(), look_up, source_address, io::addresses_of};
 }
 
 bool lacks_announced_host(const Settings& settings) {

@@ -22,6 +22,7 @@ struct MachineNetwork {
   std::string host_name;
   std::function<std::optional<std::string>(const std::string& host)> look_up;
   std::function<std::optional<std::string>(const Address& destination)> source_address;
+  std::function<std::vector<std::string>(const std::string& host)> look_up_all = {};
 };
 [[nodiscard]] MachineNetwork read_machine_network();
 

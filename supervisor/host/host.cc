@@ -57,7 +57,7 @@ class HostRun {
   Status prepare() {
     const Result<std::optional<HostIdentity>> stored = load_host_identity(directory_);
     if (!stored) return stored.status();
-    Result<HostList> list = locate_host(command_, server::read_machine_network());
+    Result<HostList> list = locate_host(command_, server::read_machine_network(), stored->has_value());
     // A member was in the list before, so its address may only be late after a boot.
     if (!list && list.status().code() == ErrorCode::not_found && !*stored)
       return {ErrorCode::invalid_argument, std::string(list.status().message())};
@@ -65,6 +65,7 @@ class HostRun {
     const auto identity = *stored ? stored : identity_of_units(command_, list->own_host());
     if (!identity) return identity.status();
     state_ = {*std::move(list), *identity};
+    if (!state_.list.warning.empty()) log_.warning(state_.list.warning);
     if (Status possible = check_start(); !possible.ok()) return possible;
     if (!state_.identity) return listen_for_cluster(peer::CallListener::kListensFor);
     for (const auto& [role, unit] : state_.identity->units)
@@ -97,8 +98,12 @@ class HostRun {
     if (Status placed = place_router(*plan); !placed.ok()) return placed;
     for (const HostChild& child : *plan) {
       if (child.process.role == kNodeRole) node_port_ = child.process.port;
-      const Status free =
-          check_free_ports(child.process, std::string(child.settings.text(Setting::bind)), child.settings);
+      const std::string bind(child.settings.text(Setting::bind));
+      if (is_wildcard_host(bind) && !is_wildcard_host(state_.list.bind)) {  // [listens-as-listed]
+        log_.warning(concat("the ", server::role_name(child.process.role), " listens on all networks (", bind,
+                            "), because the file of its former unit says so"));
+      }
+      const Status free = check_free_ports(child.process, bind, child.settings);
       if (!free.ok())
         return {ErrorCode::unavailable,
                 concat(free.message(), "; if separate units of Chainring run here, stop them first")};

@@ -1,6 +1,7 @@
 #include "supervisor/host/host_list.h"
 
 #include <algorithm>
+#include <set>
 
 #include "base/settings/loopback.h"
 #include "base/settings/process_name.h"
@@ -11,10 +12,15 @@
 namespace chainring::supervisor {
 namespace {
 
+constexpr uint16_t kAnyPort = 1;  // for looking up a route
+
+bool has_bind(const server::RoleCommand& command) {
+  return command.given.contains(Setting::bind) && !command.settings.text(Setting::bind).empty();
+}
+
 // The address by which the operator has said which host this is; empty if there is none.
 std::string stated_host(const server::RoleCommand& command) {
-  const bool is_stated =
-      command.given.contains(Setting::bind) || !command.settings.text(Setting::announce_host).empty();
+  const bool is_stated = has_bind(command) || !command.settings.text(Setting::announce_host).empty();
   const std::string_view host = command.settings.announced_host();
   return is_stated && !is_wildcard_host(host) ? to_lower(host) : "";
 }
@@ -28,12 +34,64 @@ Status not_listed(const HostList& list, const std::string& own) {
                  "; add it, or set announce-host to the entry at which the others reach it")};
 }
 
-// Behind NAT, the listed address is not one of this machine. Debian resolves the machine's own name to 127.0.1.1.
-std::string default_bind(const HostList& list, const server::MachineNetwork& network) {
-  const std::string& address = list.addresses[list.own];
-  if (is_loopback(list.own_host()) || std::ranges::count(network.addresses, address) > 0) return address;
-  const auto is_ipv6 = [](const std::string& one) { return one.find(':') != std::string::npos; };
-  return std::ranges::any_of(list.addresses, is_ipv6) ? "::" : "0.0.0.0";
+bool is_ipv6(const std::string& address) { return address.find(':') != std::string::npos; }
+
+// The addresses of this machine that may stand for its entry, from the best evidence that there is.
+std::set<std::string> substitute_addresses(const HostList& list, const server::MachineNetwork& network) {
+  std::set<std::string> found;
+  const auto add = [&](const std::string& address) {
+    if (std::ranges::count(network.addresses, address) > 0) found.insert(address);
+  };
+  const auto prefer_ipv4 = [&] {  // as all processes do when they look a name up
+    if (!std::ranges::all_of(found, is_ipv6)) std::erase_if(found, is_ipv6);
+    return found;
+  };
+  for (const std::string& address : network.look_up_all(list.own_host())) add(address);
+  if (!found.empty()) return prefer_ipv4();
+  for (size_t i = 0; i < list.hosts.size(); ++i) {
+    if (i != list.own) add(network.source_address({list.addresses[i], kAnyPort}).value_or(""));
+  }
+  // The way to the own outer address leads through the gateway that translates it.
+  if (found.empty()) add(network.source_address({list.addresses[list.own], kAnyPort}).value_or(""));
+  if (!found.empty()) return found;
+  for (const std::string& address : network.addresses) add(address);
+  return prefer_ipv4();
+}
+
+// [listens-as-listed] Behind NAT, the listed address is not one of this machine. Debian resolves the machine's own name
+// to 127.0.1.1, which no other host can reach.
+Status choose_bind(HostList& list, const server::MachineNetwork& network, bool is_member) {
+  const std::string& listed = list.addresses[list.own];
+  const bool is_local_cluster = list.hosts.size() > 1 && std::ranges::all_of(list.addresses, is_loopback);
+  const bool means_loopback = is_loopback(list.own_host()) || is_local_cluster ||
+                              (is_loopback(listed) && list.own_host().find("localhost") != std::string::npos);
+  list.bind = listed;
+  if (means_loopback || std::ranges::count(network.addresses, listed) > 0) return {};
+  const std::string cause = concat("the entry ", list.own_host(), " in hosts ",
+                                   is_loopback(listed) ? concat("resolves to the loopback address ", listed)
+                                                       : std::string("is no address of this machine"));
+  const std::set<std::string> found = substitute_addresses(list, network);
+  if (found.size() == 1) {
+    list.bind = *found.begin();
+    list.warning = concat(cause, ", so this host listens on ", list.bind, "; set bind to choose the address");
+    return {};
+  }
+  // After a boot, the addresses, the routes or the name server may only be late.
+  const auto is_in_reach = [&](const std::string& address) {
+    return address != listed && network.source_address({address, kAnyPort}).has_value();
+  };
+  const bool may_change = found.empty() || (list.hosts.size() > 1 && std::ranges::none_of(list.addresses, is_in_reach));
+  if (may_change || !is_member) {
+    return {may_change ? ErrorCode::unavailable : ErrorCode::invalid_argument,
+            concat("bind: is missing, because ", cause, ", and this machine has ",
+                   found.empty() ? "no address" : concat("the addresses ", join_with(", ", found)),
+                   "; set it to the address on which this host should listen")};
+  }
+  // Release 0.6.0 has started such a host, and an upgrade must not keep it down.
+  list.bind = std::ranges::any_of(list.addresses, is_ipv6) ? "::" : "0.0.0.0";
+  list.warning = concat(cause, ", so this host listens on all its networks (", list.bind, "); set bind to one of ",
+                        join_with(", ", found));
+  return {};
 }
 
 }  // namespace
@@ -44,7 +102,8 @@ size_t HostList::find(std::string_view host) const {
   return at;
 }
 
-Result<HostList> locate_host(const server::RoleCommand& command, const server::MachineNetwork& network) {
+Result<HostList> locate_host(const server::RoleCommand& command, const server::MachineNetwork& network,
+                             bool is_member) {
   HostList list;
   const std::string stated = stated_host(command);
   const std::string stated_address = stated.empty() ? "" : network.look_up(stated).value_or(stated);
@@ -67,8 +126,11 @@ Result<HostList> locate_host(const server::RoleCommand& command, const server::M
                          "); list each host once, or choose one entry with --bind"));
   }
   list.own = list.find(own.front());
-  list.bind = command.given.contains(Setting::bind) ? std::string(command.settings.text(Setting::bind))
-                                                    : default_bind(list, network);
+  if (has_bind(command)) {
+    list.bind = command.settings.text(Setting::bind);
+  } else if (Status chosen = choose_bind(list, network, is_member); !chosen.ok()) {
+    return chosen;
+  }
   return list;
 }
 

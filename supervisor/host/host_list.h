@@ -14,6 +14,7 @@ struct HostList {
   std::vector<std::string> addresses;  // of each host; its name if that does not resolve
   size_t own = 0;                      // an index into both
   std::string bind = {};               // where this host listens
+  std::string warning = {};            // why that is not the listed address, unless the operator has set bind
 
   [[nodiscard]] const std::string& own_host() const { return hosts[own]; }
   // The index of the host with this name or address, or else the size of the list.
@@ -22,8 +23,10 @@ struct HostList {
 };
 
 // Finds this machine by announce-host, or else by bind, or else by its addresses. The error is `not_found` if the list
-// lacks it, and `unavailable` if it may be one of the names that do not resolve.
-[[nodiscard]] Result<HostList> locate_host(const server::RoleCommand& command, const server::MachineNetwork& network);
+// lacks it, and `unavailable` if it may be one of the names that do not resolve. It also chooses where the host
+// listens [listens-as-listed]. `is_member` says whether the host belongs to a cluster already.
+[[nodiscard]] Result<HostList> locate_host(const server::RoleCommand& command, const server::MachineNetwork& network,
+                                           bool is_member = false);
 
 // The name of a process on a new host, such as n-10.0.0.1. It does not depend on the order of the list.
 [[nodiscard]] std::string name_on_host(Role role, std::string_view host);

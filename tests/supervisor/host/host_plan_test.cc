@@ -21,13 +21,22 @@ HostCommand host_command(const std::string& hosts, std::vector<std::string> opti
 }
 
 // The machine has the addresses 10.0.0.1 and fd00::1. The names a, b and so on stand for 10.0.0.1, 10.0.0.2 and so on.
-Result<HostList> located(const std::string& hosts, const std::vector<std::string>& options = {}) {
+// The names debian and both stand for 127.0.1.1, and the second one also for 10.9.0.1.
+Result<HostList> located(const std::string& hosts, const std::vector<std::string>& options = {},
+                         const std::vector<std::string>& own = {"10.0.0.1", "fd00::1"}, bool is_member = false) {
   const auto look_up = [](const std::string& host) -> std::optional<std::string> {
-    if (host == "debian") return "127.0.1.1";
+    if (host == "debian" || host == "both") return "127.0.1.1";
     if (host.size() == 1) return concat("10.0.0.", host[0] - 'a' + 1);
     return is_ip_address(host) ? std::optional(host) : std::nullopt;
   };
-  return locate_host(host_command(hosts, options), {{"10.0.0.1", "fd00::1"}, "a", look_up, {}});
+  const auto source = [](const Address& to) -> std::optional<std::string> {
+    if (to.host.starts_with("127.")) return "127.0.0.1";
+    return is_ip_address(to.host) ? std::optional("10.0.0.1") : std::nullopt;
+  };
+  const auto look_up_all = [&](const std::string& host) {
+    return std::vector<std::string>{look_up(host).value_or(""), host == "both" ? "10.9.0.1" : ""};
+  };
+  return locate_host(host_command(hosts, options), {own, "a", look_up, source, look_up_all}, is_member);
 }
 
 HostList list_at(const std::string& own, const std::string& hosts) { return *located(hosts, {"--bind", own}); }
@@ -61,14 +70,35 @@ TEST_CASE("locate_host: finds the own entry by an address, a name, bind or annou
   };
   CHECK(place(located("b,A,unknown")) == "a at 10.0.0.1");
   CHECK(place(located("fd00::2,[FD00:0::1]")) == "fd00::1 at fd00::1");
-  CHECK(place(located("b,debian")) == "debian at 0.0.0.0");
-  CHECK(place(located("b,c", {"--announce-host", "10.0.0.3"})) == "c at 0.0.0.0");
+  CHECK(place(located("b,debian")) == "debian at 10.0.0.1");
+  CHECK(place(located("b,c", {"--announce-host", "10.0.0.3"})) == "c at 10.0.0.1");
   CHECK(place(located("a,b", {"--bind", "0.0.0.0"})) == "a at 0.0.0.0");
   CHECK(place(located("127.0.0.1,127.0.0.2", {"--bind", "127.0.0.2"})) == "127.0.0.2 at 127.0.0.2");
   CHECK(contains(place(located("127.0.0.1,127.0.0.2")), "choose one entry with --bind"));
   CHECK(contains(place(located("a,b,10.0.0.2")), "b and 10.0.0.2 are the same host"));
   CHECK(contains(place(located("b,c")), "(10.0.0.1, fd00::1) is not in the list"));
   CHECK(located("b,unknown").status().code() == ErrorCode::unavailable);
+}
+
+TEST_CASE("locate_host: a host listens on one network, and says if that is not its entry", "[listens-as-listed]") {
+  const std::vector<std::string> two = {"10.0.0.1", "10.9.0.1"};
+  const auto bind_of = [](const Result<HostList>& list) {
+    INFO(list.status().message());
+    REQUIRE(list.ok());
+    CHECK(contains(list->warning, list->bind));
+    return list->bind;
+  };
+  CHECK(bind_of(located("both,b", {}, two)) == "10.9.0.1");
+  CHECK(bind_of(located("debian,unknown,b", {}, two)) == "10.0.0.1");
+  CHECK(bind_of(located("debian")) == "10.0.0.1");
+  CHECK(bind_of(located("c", {"--announce-host", "c"}, two)) == "10.0.0.1");
+  CHECK(located("a,b", {"--bind", ""}, two)->bind == "10.0.0.1");
+  CHECK(located("a,b", {}, two)->warning.empty());
+  CHECK(located("debian,127.0.0.2", {"--announce-host", "debian"}, two)->bind == "127.0.1.1");
+  CHECK(located("debian", {}, two).status().code() == ErrorCode::invalid_argument);
+  CHECK(bind_of(located("debian", {}, two, true)) == "0.0.0.0");
+  CHECK(located("debian,unknown", {}, two, true).status().code() == ErrorCode::unavailable);
+  CHECK(located("debian,b", {}, {}, true).status().code() == ErrorCode::unavailable);
 }
 
 TEST_CASE("define_host: refuses malformed lists and the settings that it derives") {
