@@ -49,7 +49,7 @@ COPY --from=unpacked /files/usr/bin/chainring /usr/bin/
 LABEL org.opencontainers.image.title="Chainring" \
       org.opencontainers.image.description="A distributed cache that speaks the Redis protocol" \
       org.opencontainers.image.licenses="Apache-2.0"
-ENV CHAINRING_CONTAINER=yes CHAINRING_DIR=/data CHAINRING_MAXMEMORY=auto
+ENV CHAINRING_CONTAINER=yes CHAINRING_DIR=/data CHAINRING_MAXMEMORY=auto CHAINRING_INITIAL_APPENDONLY=auto
 USER 10001
 WORKDIR /data
 VOLUME /data

@@ -13,7 +13,7 @@ services:
       - 127.0.0.1:7379:7379  # clients
       - 127.0.0.1:8379:8379  # the dashboard and /metrics
     volumes:
-      - data:/data
+      - data:/data  # the append-only logs need up to 4 GB with this mem_limit
     mem_limit: 2g  # the nodes derive their maxmemory from it
     healthcheck:
       test: [CMD, chainring, health, serving]

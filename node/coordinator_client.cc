@@ -5,6 +5,8 @@
 #include "base/beat.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "engine/eviction/eviction.h"
+#include "node/store/memory_limit.h"
 #include "node/usage/usage.h"
 #include "protocol/wire/problems.h"
 #include "session/diagnostics/slow_log.h"
@@ -293,7 +295,26 @@ const protocol::NodeLoad& CoordinatorClient::load() {
   if (long_wait_) load_.report(protocol::Problem::transactions_wait, *long_wait_);
   if (disk_budget_.lacks_directory()) load_.report(protocol::Problem::dir_unwritable, load_.memory);
   if (const size_t files = disk_copies_.kept_files(); files > 0) load_.report(protocol::Problem::began_empty, files);
+  report_risks_of_log();
   return load_;
+}
+
+// [no-log-shown, log-fits]
+void CoordinatorClient::report_risks_of_log() {
+  if (!view_.settings.flag(Setting::appendonly)) {
+    const MemoryLimit& memory = store_.memory;
+    const bool may_evict_all =
+        memory.evicts() && !memory.keeps() && !engine::spares_keys_without_deadline(memory.eviction().policy);
+    // The figure tells a cache with protected keys from a node that is no cache.
+    if (!may_evict_all || load_.protected_keys > 0)
+      load_.report(protocol::Problem::keys_without_log, may_evict_all ? load_.protected_keys : 0);
+  }
+  const uint64_t need = disk_budget_.unmet_need_when_full();
+  if (need == 0) return;
+  load_.report(protocol::Problem::disk_small_for_log, need);
+  if (std::exchange(has_warned_of_disk_, true)) return;
+  log_.warning(concat("the disk is too small for the append-only log of a full node, which needs ", need >> 20,
+                      " MiB; enlarge the disk, lower maxmemory, or set appendonly to no"));
 }
 
 }  // namespace chainring::node

@@ -77,6 +77,7 @@ class CoordinatorClient {
   void send_heartbeat();
   void log_outage();
   [[nodiscard]] const protocol::NodeLoad& load();
+  void report_risks_of_log();
   [[nodiscard]] uint64_t count_headed_keys();  // REQUIRES: the store has a database
 
   NodeView& view_;
@@ -101,6 +102,7 @@ class CoordinatorClient {
   Micros started_at_ = 0;
   Micros heard_at_ = 0;
   bool has_grant_on_link_ = false;
+  bool has_warned_of_disk_ = false;
   RoundTrips grants_;
   protocol::NodeLoad load_;  // cached until load_until_
   Micros load_until_ = 0;

@@ -84,8 +84,7 @@ void RunningRole::introduce(bool is_worker) {
   if (!is_worker) {
     for (const std::string& warning : mistyped_variable_warnings()) log_->warning(warning);
     for (const std::string& warning : redis_leftover_warnings(settings_)) log_->warning(warning);
-    if (const std::string warning = keep_own_log_on(settings_, command_.given); !warning.empty())
-      log_->warning(warning);
+    keep_own_log_on(settings_, command_.given, *log_);
   }
   explain_port_variable(command_, *log_);
   const std::string bind(settings_.text(Setting::bind));

@@ -180,13 +180,18 @@ SETTING(drain_timeout_ms, "drain-timeout-ms", milliseconds, timing, .roles = kDa
 SETTING(stop_within, "stop-within", integer, timing, .initial = "0", .greatest = 86400,
     .doc = "The seconds between SIGTERM and the moment at which the process would be killed; 0 means never. A node "
            "stops handing its slots over early enough to save them, and it never abandons a save.")
-SETTING(save_on_stop, "save-on-stop", boolean, persistence, .roles = kDataPath, .initial = "yes", .live = true,
-    .shared = true,
+SETTING(save_on_stop, "save-on-stop", boolean, persistence, .initial = "yes", .live = true, .shared = true,
     .doc = "Whether nodes save their slots in dir during a graceful shutdown of the cluster, for the next start.")
 SETTING(appendonly, "appendonly", boolean, persistence, .initial = "no", .live = true, .shared = true, .everyday = true,
     .doc =
     "Whether each node writes its changes to an append-only log in dir, and syncs it every second. The data then "
-    "survives a crash of all nodes. With yes, nodes also save on stop.")
+    "survives a crash of all nodes. With yes, nodes also save on stop. If it is not set, the cluster does what "
+    "initial-appendonly chose at its first start.")
+SETTING(initial_appendonly, "initial-appendonly", choice, persistence, .roles = kCoordinator, .initial = "no",
+    .choices = "no|auto|yes",
+    .doc = "Whether a new cluster keeps append-only logs where appendonly is not set. auto means yes, unless all keys "
+           "may be evicted or save-on-stop is no. It is the default of host and of containers. An existing cluster "
+           "keeps its choice.")
 SETTING(appendfsync, "appendfsync", choice, persistence, .initial = "everysec", .choices = "always|everysec|no",
     .live = true, .shared = true,
     .doc = "Nodes always sync their append-only logs every second, so no works like everysec. The value always is "

@@ -211,6 +211,7 @@ Settings::Settings(Role role) : role_(role) {
   for (const SettingSpec& spec : kTable) {
     ASSERT(set(spec.id, default_value(spec, role)).ok(), "every default obeys its own row");
   }
+  was_set_ = {};
 }
 
 Status Settings::set(Setting id, std::string_view value) {
@@ -332,6 +333,7 @@ Status Settings::set(Setting id, std::string_view value) {
   }
   values_[static_cast<size_t>(id)] = std::move(canonical);
   numbers_[static_cast<size_t>(id)] = number.value_or(0);
+  was_set_[static_cast<size_t>(id)] = true;
   if ((id == S::port || id == S::tls_port) && text(S::port) == "0") {
     numbers_[static_cast<size_t>(S::port)] = numbers_[static_cast<size_t>(S::tls_port)];
   }

@@ -132,6 +132,8 @@ class Settings {
   [[nodiscard]] std::string_view text(Setting id) const;
   [[nodiscard]] int64_t number(Setting id) const;  // integers, bytes, milliseconds, booleans (0/1)
   [[nodiscard]] bool flag(Setting id) const { return number(id) != 0; }
+  // Whether set() has given it a value, even one that equals the default.
+  [[nodiscard]] bool was_set(Setting id) const { return was_set_[static_cast<size_t>(id)]; }
   // One part of "a=host:port,b=host:port" or "host:port,host:port".
   struct NamedAddress {
     std::string name;
@@ -175,6 +177,7 @@ class Settings {
   MemoryBudget budget_;
   std::array<std::string, kSettingCount> values_;
   std::array<int64_t, kSettingCount> numbers_{};
+  std::array<bool, kSettingCount> was_set_{};
   OutputLimits output_limits_{};
   int64_t clients_possible_ = INT64_MAX;
 };

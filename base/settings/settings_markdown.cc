@@ -28,7 +28,8 @@ It [assigns a few](#settings-that-up-assigns) itself.
 
 [`chainring host`](operations/install.md) takes the settings of `up`, except `container` and `announce-port`. It also
 takes `hosts` and `logfile`. Its defaults differ in `dir` (`/var/lib/chainring`), `maxmemory` (`auto`), `outage-reply`
-(`loading`), `join` and `readmit-coordinator` (`yes`), and `router-inside` (`yes` with one worker).
+(`loading`), `join` and `readmit-coordinator` (`yes`), `router-inside` (`yes` with one worker), and `initial-appendonly`
+(`auto`). So a new cluster of hosts [keeps a log](operations/persistence.md#the-default).
 
 ## The environment
 

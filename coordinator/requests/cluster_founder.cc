@@ -1,6 +1,8 @@
 #include "coordinator/requests/cluster_founder.h"
 
 #include "base/check.h"
+#include "base/release.h"
+#include "base/settings/log_choice.h"
 #include "base/text.h"
 #include "peer/statement_proof.h"
 #include "protocol/founding_lists.h"
@@ -49,7 +51,7 @@ void ClusterFounder::tick(Millis lock_time) {
   std::optional<raft::Index> index;
   if (!ring_.founded()) {
     if (Status clear = protocol::check_founding_lists(env_.settings); !clear.ok()) return group_.end(std::move(clear));
-    index = group_.propose(FoundWithRulesEntry{founding_entry(), founding_rules()});
+    index = group_.propose(FoundWithRulesEntry{founding_entry(), founding_rules(), founds_with_log()});
   } else if (SettingsEntry own = own_settings(); own != ring_.settings()) {
     index = group_.propose(own);
   }
@@ -80,6 +82,15 @@ std::vector<std::string> ClusterFounder::founding_rules() const {
     env_.log.warning("the new cluster is sharded, because a coordinator runs an earlier release");
   }
   return *rules;
+}
+
+// [log-by-default]
+bool ClusterFounder::founds_with_log() const {
+  if (!chooses_log(env_.settings)) return false;
+  if (env_.version().current() >= kGrowthVersion) return true;
+  if (!env_.settings.flag(Setting::appendonly))  // [new-behaviour-waits]
+    env_.log.warning("the new cluster keeps no append-only log, because a coordinator runs an earlier release");
+  return false;
 }
 
 bool ClusterFounder::waits_for_recovery() const {

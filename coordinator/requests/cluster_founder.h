@@ -61,6 +61,7 @@ class ClusterFounder {
   [[nodiscard]] SettingsEntry own_settings() const;
   [[nodiscard]] FoundEntry founding_entry() const;
   [[nodiscard]] std::vector<std::string> founding_rules() const;
+  [[nodiscard]] bool founds_with_log() const;
   [[nodiscard]] bool waits_for_recovery() const;
   [[nodiscard]] std::string why_not_replaced(std::span<const std::string_view> statements) const;
   void plan_replacement(Recovery& recovery) const;

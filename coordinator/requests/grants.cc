@@ -46,7 +46,13 @@ void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame)
   // If all coordinators were down, only the nodes know the time of keys.
   group_.clock().learn(heartbeat->time_ms, env_.now);
   const Member* const member = ring_.members().find(heartbeat->incarnation);
-  if (member == nullptr) return register_member(conn, *heartbeat);
+  if (member == nullptr) {
+    // A node has to know of the log before it joins the first chains, so that its log counts from the first write
+    // [log-by-default]. Later members learn the settings with their first lease, before they copy a slot.
+    if (ring_.founded() && ring_.ranges().empty() && heartbeat->shared_revision < state_.shared_revision())
+      shared_.send(conn);
+    return register_member(conn, *heartbeat);
+  }
   // A member that is gone exits when a new cluster map stops listing it. This node has applied the newest map and
   // still runs, as happens if it missed every map that listed it. It would wait for a lease for ever [new-incarnation].
   if (member->gone() && !heartbeat->leaving && heartbeat->applied == ring_.version())

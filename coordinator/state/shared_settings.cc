@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/settings/log_choice.h"
 #include "base/settings/settings.h"
 #include "base/text.h"
 #include "session/settings/pause.h"
@@ -75,6 +76,11 @@ void SharedSettings::set(const protocol::SharedSetting& setting) {
 void SharedSettings::recover(const protocol::KeptSettings& kept) {
   for (const protocol::SharedSetting& setting : kept.values) set(setting);
   resets_ = kept.resets;
+}
+
+void SharedSettings::choose_log() {
+  ++revision_;
+  set({std::string(kLogOfBootstrap), "yes"});
 }
 
 std::string SharedSettings::apply(const SharedEntry& entry) {

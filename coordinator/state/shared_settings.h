@@ -26,6 +26,7 @@ class SharedSettings {
   // Returns the reply.
   std::string apply(const SharedEntry& entry);
   void recover(const protocol::KeptSettings& kept);  // [shared-recovered]
+  void choose_log();                                 // [log-by-default]
   // Scripts that only read may run during a pause. So processes have to hear of those that are loaded meanwhile.
   void note_changed_scripts(Millis time) {
     if (pause_left(time) > 0) ++revision_;

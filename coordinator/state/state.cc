@@ -227,6 +227,13 @@ bool State::run(uint64_t index, const SharedEntry& entry, Applied& applied) {
   return true;
 }
 
+bool State::run(uint64_t index, const FoundWithRulesEntry& entry, Applied& applied) {
+  const bool was_founded = ring_.founded();
+  run<FoundWithRulesEntry>(index, entry, applied);
+  if (!was_founded && ring_.founded() && entry.chooses_log) shared_settings_.choose_log();
+  return true;
+}
+
 // The list is new to every process, and it revokes: a process may have a list that no node has stated.
 bool State::run(uint64_t index, const RecoverWithUsersEntry& entry, Applied& applied) {
   const bool was_founded = ring_.founded();

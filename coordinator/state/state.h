@@ -136,6 +136,7 @@ class State {
   bool run(uint64_t index, const RulesOutcomeEntry& entry, Applied& applied);
   bool run(uint64_t index, const ScriptsEntry& entry, Applied& applied);
   bool run(uint64_t index, const SharedEntry& entry, Applied& applied);
+  bool run(uint64_t index, const FoundWithRulesEntry& entry, Applied& applied);
   bool run(uint64_t index, const RecoverWithUsersEntry& entry, Applied& applied);
   bool run(uint64_t index, const RecoverWithSharedEntry& entry, Applied& applied);
   bool run(uint64_t index, const UsersEntry& entry, Applied& applied);

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "base/settings/eviction_scope.h"
+#include "base/settings/log_choice.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -283,6 +284,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
     facts.evict_only_of_nodes = agreed->value;
     facts.settings.erase(agreed);
   }
+  std::erase_if(facts.settings, [](const protocol::SharedSetting& one) { return one.name == kLogOfBootstrap; });
   facts.typed_lock_prefixes = group_.configured_lock_prefixes();
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);
   facts.expiry_held = state_.expiry_hold().held();

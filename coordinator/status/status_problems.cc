@@ -335,6 +335,35 @@ void find_mixed_logs(const RingState& ring, Findings& found) {
             "send CONFIG SET appendonly yes to a router, which sets it at all nodes");
 }
 
+// [no-log-shown] If only some nodes lack a log, find_mixed_logs() names them.
+void find_keys_without_log(const RingState& ring, const StatusFacts& facts, Findings& found) {
+  const auto nodes = reporters_of(Problem::keys_without_log, ring, facts);
+  const auto has_log = [&](const Member& member) {
+    return member.is_there() && ring.stop().append_logs.state_of(member.listed.id) != protocol::LogState::off;
+  };
+  if (nodes.empty() || std::ranges::any_of(ring.members(), has_log)) return;
+  const bool is_cache = std::ranges::all_of(nodes, [](const auto& node) { return node.second > 0; });
+  found.add(
+      Problem::keys_without_log,
+      concat("there is no append-only log, so a crash of all nodes would lose ",
+             is_cache ? "the protected keys of this cache, which may be locks" : "keys that may not be evicted"),
+      "if they must survive that, send CONFIG SET appendonly yes to a router; each node then needs disk space for "
+      "four times its data");
+}
+
+// [log-fits]
+void find_small_disks(const RingState& ring, const StatusFacts& facts, Findings& found) {
+  std::string names;
+  for (const auto& [name, need] : reporters_of(Problem::disk_small_for_log, ring, facts))
+    append_listed(names, concat(name, " (", need >> 20, " MiB)"));
+  if (names.empty()) return;
+  found.add(Problem::disk_small_for_log,
+            concat("with maxmemory in use, the append-only log would need more disk space than there is at ", names,
+                   ", and writes fail when all logs of a slot have filled their disks"),
+            "enlarge these disks, lower maxmemory (CONFIG SET maxmemory), or go on without logs: CONFIG SET appendonly "
+            "no");
+}
+
 void find_bad_start(const RingState& ring, const StatusFacts& facts, Findings& found) {
   if (!facts.went_back_ms || *facts.went_back_ms >= kLossToldForMs) return;
   const std::optional<StatusReport::WentBack> back = went_back(ring);
@@ -436,6 +465,8 @@ Findings find_problems(const RingState& ring, const StatusFacts& facts) {
   find_memory_problems(ring, facts, found);
   find_logs_behind(ring, facts, found);
   find_mixed_logs(ring, found);
+  find_keys_without_log(ring, facts, found);
+  find_small_disks(ring, facts, found);
   find_bad_start(ring, facts, found);
   find_missing_room(ring, facts, found);
   // The nodes that seem to be missing must not be restarted while they have the data of another cluster.

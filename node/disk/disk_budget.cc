@@ -3,6 +3,9 @@
 namespace chainring::node {
 namespace {
 
+// A log doubles, a pass adds a third copy, and a crash during that pass a fourth one.
+constexpr uint64_t kCopiesInLogMax = 4;
+
 uint64_t bytes_beyond(uint64_t bytes, uint64_t limit) { return bytes - std::min(bytes, limit); }
 
 }  // namespace
@@ -47,15 +50,24 @@ bool DiskBudget::calls_for_pass() const {
   return log_.in_files > copy + copy / 4 && room() > copy && room() < 2 * (copy + while_settling_);
 }
 
-// A log doubles, a pass adds a third copy, and a crash during that pass a fourth one. Old copies make room in time.
+// Old copies make room in time.
 uint64_t DiskBudget::shortfall() const {
   const bool logs = view_.settings.flag(Setting::appendonly);
   // Removed files count until a measurement shows their space as free.
   const bool has_old_copies = has_old_copies_ || stale_measurements_ > 0;
   const uint64_t in_files = std::max(log_.in_files, in_files_at_free_) + in_removal_at_free_;
   if (!logs && (!view_.settings.flag(Setting::save_on_stop) || has_old_copies)) return 0;
-  const uint64_t copies = logs && !has_old_copies ? bytes_beyond(4 * data(), in_files) : data();
+  const uint64_t copies = logs && !has_old_copies ? bytes_beyond(kCopiesInLogMax * data(), in_files) : data();
   return bytes_beyond(std::max<uint64_t>(1, copies + while_settling_), room());
+}
+
+// Nodes that share the memory of a machine, as those of `up` do, usually share its disk too.
+uint64_t DiskBudget::unmet_need_when_full() const {
+  if (!view_.settings.flag(Setting::appendonly) || !is_writable_ || has_old_copies_ || stale_measurements_ > 0)
+    return 0;
+  const auto share = static_cast<uint64_t>(view_.settings.number(Setting::memory_share));
+  const uint64_t need = kCopiesInLogMax * std::min(store_.memory.max(), UINT64_MAX / kCopiesInLogMax);
+  return bytes_beyond(need, log_.in_files + in_removal_at_free_) > room() / 100 * share ? need : 0;
 }
 
 bool DiskBudget::lacks_directory() const {

@@ -41,6 +41,8 @@ class DiskBudget {
   [[nodiscard]] bool needs_room_of_old_logs() const { return makes_room_first_ && view_.serving() && is_tight(); }
   // How much more free space this process needs; 0 if it has enough.
   [[nodiscard]] uint64_t shortfall() const;
+  // The space that the log would need with maxmemory in use, if the disk does not have it; otherwise 0 [log-fits].
+  [[nodiscard]] uint64_t unmet_need_when_full() const;
   // Whether the node is to save its data, and cannot write to its directory [unwritable-dir-named].
   [[nodiscard]] bool lacks_directory() const;
 

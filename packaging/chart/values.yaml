@@ -24,8 +24,9 @@ copies: 3
 maxmemoryPolicy: noeviction
 
 # Whether nodes write an append-only log, with which the data survives a crash of all nodes. Without it, nodes save
-# their data only when they are stopped gracefully.
-appendonly: false
+# their data only when they are stopped gracefully. With null, a new cluster keeps the log unless all keys may be
+# evicted, and an existing cluster keeps the choice of its first start.
+appendonly: null
 
 # RollingUpdate restarts one pod of each role at a time. With OnDelete, coordinators and nodes keep running until you
 # delete their pods. An upgrade from release 0.2.0 needs OnDelete.
@@ -72,7 +73,7 @@ nodes:
   cpu: 500m
   cpuLimit: ""
   storage:
-    # A node needs room for its uncompressed data, and four times as much with appendonly. A full cache compresses
+    # A node needs room for its uncompressed data, and four times as much with the log. A full cache compresses
     # values, so that its data may be several times as large on disk as in memory.
     size: 10Gi
     className: ""

@@ -106,6 +106,12 @@ PROBLEM(host_slow, warning,
 PROBLEM(host_flapping, warning,
     "A [host is sick](operations/recovery.md#a-host-is-sick), and keeps losing its lease.")
 
+PROBLEM(keys_without_log, info,
+    "The nodes write [no append-only log](operations/persistence.md#the-default), although not all keys may be "
+    "evicted. A crash of all nodes loses these keys.")
+PROBLEM(disk_small_for_log, info,
+    "The disks of the named nodes would be [too small for their append-only logs](operations/persistence.md#disk-space)"
+    " if the data grew to `maxmemory`.")
 PROBLEM(copies_on_one_machine, info,
     "All copies of some slots are on nodes that run under the same kernel, so they would fail together.")
 PROBLEM(cache_without_limit, info,

@@ -22,11 +22,10 @@ struct HostDefault {
   Setting id;
   std::string_view value;
 };
-inline constexpr HostDefault kHostDefaults[] = {{Setting::dir, "/var/lib/chainring"},
-                                                {Setting::maxmemory, "auto"},
-                                                {Setting::outage_reply, "loading"},
-                                                {Setting::join, "yes"},
-                                                {Setting::readmit_coordinator, "yes"}};
+inline constexpr HostDefault kHostDefaults[] = {
+    {Setting::dir, "/var/lib/chainring"},  {Setting::maxmemory, "auto"},
+    {Setting::outage_reply, "loading"},    {Setting::join, "yes"},
+    {Setting::initial_appendonly, "auto"}, {Setting::readmit_coordinator, "yes"}};
 [[nodiscard]] Settings default_host_settings();
 
 // Returns an empty text if `host` takes the setting.

@@ -155,6 +155,7 @@ void list_settings(console::CommandBuilder app, Role role, bool is_host, bool on
       if (is_host && id == spec.id) initial = value;
     }
     if (is_host && spec.id == Setting::router_inside) initial = "yes with one worker";
+    if (is_host && spec.id == Setting::appendonly) initial = "yes in a new cluster, unless all keys may be evicted";
     const std::string from = spec.type == SettingType::secret ? concat(" [$", environment_name(spec), "]") : "";
     const std::string doc = concat(spec.doc, initial.empty() ? from : concat(" [", initial, "]"));
     app.list_option(concat("--", spec.name), doc)

@@ -64,10 +64,12 @@ std::string keep_log_on(Settings& settings, const std::set<Setting>& given) {
                 "the logs, start with --appendonly no, or send CONFIG SET appendonly no.");
 }
 
-std::string keep_own_log_on(Settings& settings, const std::set<Setting>& given) {
-  if (settings.role() != kNodeRole || settings.flag(Setting::appendonly)) return {};
-  if (!may_have_logs(std::string(settings.text(Setting::dir)), settings.text(Setting::name))) return {};
-  return keep_log_on(settings, given);
+void keep_own_log_on(Settings& settings, const std::set<Setting>& given, Log& log) {
+  if (settings.role() != kNodeRole || settings.flag(Setting::appendonly)) return;
+  if (!may_have_logs(std::string(settings.text(Setting::dir)), settings.text(Setting::name))) return;
+  const std::string note = keep_log_on(settings, given);
+  if (settings.flag(Setting::appendonly)) return log.info(note);
+  log.warning(note);
 }
 
 }  // namespace chainring::server

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/log.h"
 #include "base/settings/settings.h"
 
 namespace chainring::server {
@@ -28,7 +29,8 @@ struct NodeFile {
 // Call it at a start that has found logs. It switches appendonly on, unless that is among the `given` settings
 // [old-logs-stay]. Returns a warning for the operator, or nothing if appendonly was on already.
 [[nodiscard]] std::string keep_log_on(Settings& settings, const std::set<Setting>& given);
-// The same for a process that may be a node, and that has not looked for logs yet.
-[[nodiscard]] std::string keep_own_log_on(Settings& settings, const std::set<Setting>& given);
+// The same for a process that may be a node, and that has not looked for logs yet. It warns only if the logs will
+// be deleted, because appendonly is not set in a cluster that has them by default [log-by-default].
+void keep_own_log_on(Settings& settings, const std::set<Setting>& given, Log& log);
 
 }  // namespace chainring::server

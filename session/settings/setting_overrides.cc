@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/settings/log_choice.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "protocol/lock_keys.h"
@@ -20,15 +21,37 @@ EvictionScope cluster_scope_in(const std::vector<protocol::SharedSetting>& told)
 
 }  // namespace
 
-bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& told, Settings& settings, Log& log) {
+SettingOverrides::Override& SettingOverrides::override_of(Setting id, const Settings& settings) {
+  return overrides_.try_emplace(id, Override{std::string(settings.text(id)), settings.was_set(id)}).first->second;
+}
+
+// [log-by-default] Both CONFIG SET and a value that this process was given come before the cluster's choice. The choice
+// must not make the settings invalid, which it would together with `appendfsync always`.
+std::vector<protocol::SharedSetting> SettingOverrides::implied_by(const std::vector<protocol::SharedSetting>& shared,
+                                                                  const Settings& settings) const {
+  const auto has = [&](std::string_view name) {
+    return std::ranges::count(shared, name, &protocol::SharedSetting::name) > 0;
+  };
+  const auto known = overrides_.find(Setting::appendonly);
+  const bool is_given = known == overrides_.end() ? settings.was_set(Setting::appendonly) : known->second.is_given;
+  if (!has(kLogOfBootstrap) || has("appendonly") || is_given) return {};
+  std::vector<protocol::SharedSetting> implied = {{"appendonly", "yes"}};
+  if (!has("appendfsync") && own_text(Setting::appendfsync, settings) == "always")
+    implied.push_back({"appendfsync", "everysec"});
+  return implied;
+}
+
+bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& shared, Settings& settings, Log& log) {
+  const std::vector<protocol::SharedSetting> implied = implied_by(shared, settings);
+  std::vector<protocol::SharedSetting> told = shared;
+  told.insert(told.end(), implied.begin(), implied.end());
   const EvictionScope scope = cluster_scope_in(told);
   bool changed = std::exchange(cluster_scope_, scope) != scope;
   for (const protocol::SharedSetting& one : told) {
     const SettingSpec* const spec = find_setting(one.name);
     if (spec == nullptr || (spec->roles & settings.role()) == 0) continue;
-    const auto at =
-        overrides_.try_emplace(spec->id, Override{std::string(settings.text(spec->id)), std::nullopt}).first;
-    Override& known = at->second;
+    Override& known = override_of(spec->id, settings);
+    known.is_implied = std::ranges::count(implied, one) > 0;
     if (known.told == one.value) continue;  // a client may have set another one here meanwhile
     known.told = one.value;
     if (settings.text(spec->id) == one.value) continue;
@@ -39,8 +62,15 @@ bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& told, S
       continue;
     }
     changed = true;
-    log.info(concat(spec->name, " is '", one.value, "' in the whole cluster, by CONFIG SET at a router; it overrides '",
-                    known.own, "' here, until CONFIG SET ", spec->name, " ", kOwnValue));
+    if (!known.is_implied) {
+      log.info(concat(spec->name, " is '", one.value,
+                      "' in the whole cluster, by CONFIG SET at a router; it overrides '", known.own,
+                      "' here, until CONFIG SET ", spec->name, " ", kOwnValue));
+    } else if (spec->id == Setting::appendonly) {
+      log.info("appendonly is 'yes', because the cluster was bootstrapped with append-only logs");
+    } else {
+      log.warning(kNoSyncPerWrite);
+    }
   }
   std::erase_if(overrides_, [&](const auto& entry) {
     const SettingSpec& spec = setting_table()[static_cast<size_t>(entry.first)];
@@ -60,7 +90,7 @@ bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& told, S
 
 bool SettingOverrides::adopt(Setting id, std::string_view value, Settings& settings) {
   if (settings.text(id) == value) return false;
-  overrides_.try_emplace(id, Override{std::string(settings.text(id)), std::nullopt});
+  override_of(id, settings);
   return settings.set(id, value).ok();
 }
 
@@ -73,7 +103,7 @@ void SettingOverrides::adopt_lock_prefixes(const std::vector<std::string>& prefi
 }
 
 void SettingOverrides::set_early(Setting id, std::string_view value, Settings& settings) {
-  Override& known = overrides_.try_emplace(id, Override{std::string(settings.text(id)), std::nullopt}).first->second;
+  const Override& known = override_of(id, settings);
   const bool set = settings.set(id, value == kOwnValue ? std::string_view(known.own) : value).ok();
   ASSERT(set, "the value was looked at");
 }
@@ -82,7 +112,9 @@ void SettingOverrides::note_own(std::span<const std::string_view> pairs, const S
   for (size_t i = 0; i + 1 < pairs.size(); i += 2) {
     const SettingSpec* const spec = find_setting(pairs[i]);
     const auto known = spec == nullptr ? overrides_.end() : overrides_.find(spec->id);
-    if (known != overrides_.end()) known->second.own = settings.text(spec->id);
+    if (known == overrides_.end()) continue;
+    known->second.own = settings.text(spec->id);
+    known->second.is_given = true;
   }
 }
 
@@ -107,7 +139,7 @@ EvictionScope SettingOverrides::eviction_scope(const Settings& settings) const {
 std::map<std::string, std::string> SettingOverrides::cluster_wide() const {
   std::map<std::string, std::string> values;
   for (const auto& [id, known] : overrides_) {
-    if (known.told) values.emplace(setting_table()[static_cast<size_t>(id)].name, *known.told);
+    if (known.told && !known.is_implied) values.emplace(setting_table()[static_cast<size_t>(id)].name, *known.told);
   }
   return values;
 }

@@ -20,9 +20,9 @@ namespace chainring::session {
 
 class SettingOverrides {
  public:
-  // `told`: all that are set for all processes. Returns whether `settings` or eviction_scope() has changed. The log
+  // `shared`: all that are set for all processes. Returns whether `settings` or eviction_scope() has changed. The log
   // says what overrides the value of this process.
-  bool apply(const std::vector<protocol::SharedSetting>& told, Settings& settings, Log& log);
+  bool apply(const std::vector<protocol::SharedSetting>& shared, Settings& settings, Log& log);
   // Makes `value` count here, because the cluster's replicated state has it whatever this process was started with.
   // Returns whether that has changed the setting. REQUIRES: the setting cannot be changed by CONFIG SET.
   bool adopt(Setting id, std::string_view value, Settings& settings);
@@ -44,8 +44,15 @@ class SettingOverrides {
  private:
   struct Override {
     std::string own;
-    std::optional<std::string> told;  // by the coordinators; nullopt: they have not agreed
+    bool is_given = false;                 // `own` is not merely the default
+    std::optional<std::string> told = {};  // by the coordinators; nullopt: they have not agreed
+    bool is_implied = false;               // `told` follows from the cluster's choice of the log, not from CONFIG SET
   };
+
+  Override& override_of(Setting id, const Settings& settings);
+  [[nodiscard]] std::vector<protocol::SharedSetting> implied_by(const std::vector<protocol::SharedSetting>& shared,
+                                                                const Settings& settings) const;
+
   std::map<Setting, Override> overrides_;
   EvictionScope cluster_scope_;
 };

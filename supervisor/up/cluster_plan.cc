@@ -359,6 +359,7 @@ ChildValues child_values(const ClusterPlan& plan, const PlannedProcess& process,
   add(Setting::dir, data_directory(process));
   const bool in_container = parent.flag(Setting::container);
   if (!in_container) add(Setting::logfile, concat(process.directory, "/log"));
+  if (in_container) add(Setting::initial_appendonly, "auto");  // [log-by-default]
   add(Setting::initial_nodes, std::to_string(plan.shape.nodes.size()));
   add(Setting::copies, std::to_string(plan.shape.copies));
   add(Setting::memory_share, std::to_string(memory_share(plan, process.role, parent)));

@@ -5,6 +5,7 @@
 #include "base/ids.h"
 #include "base/text.h"
 #include "coordinator/report/findings.h"
+#include "coordinator/report/reports.h"
 #include "supervisor/up/cluster_plan.h"
 
 namespace chainring::supervisor {
@@ -51,7 +52,11 @@ bool is_switched_on(const StopFacts& facts, std::string_view name, bool given) {
   return shared == report->settings.end() ? given : shared->value != "no";
 }
 
-bool has_logs(const StopFacts& facts) { return is_switched_on(facts, "appendonly", facts.appendonly); }
+// Only the nodes show whether the cluster has logs by default [log-by-default].
+bool has_logs(const StopFacts& facts) {
+  return is_switched_on(facts, "appendonly",
+                        facts.appendonly || (facts.before && coordinator::has_logs(*facts.before)));
+}
 
 Status left_to_logs(const StopFacts& facts) {
   return {ErrorCode::outcome_unknown,

@@ -114,7 +114,9 @@ void keep_logs_on(UpCommand& up, const ClusterPlan& plan, const UpOutput& output
     return process.role == kNodeRole && server::may_have_logs(data_directory(process), process.name);
   };
   if (std::ranges::none_of(plan.processes, has_logs)) return;
-  if (const std::string warning = server::keep_log_on(up.settings, up.given); !warning.empty()) output.warning(warning);
+  const std::string note = server::keep_log_on(up.settings, up.given);
+  const bool is_usual = up.settings.flag(Setting::container) && up.settings.flag(Setting::appendonly);
+  if (!note.empty() && !is_usual) output.warning(note);
   up.given.insert(Setting::appendonly);
 }
 

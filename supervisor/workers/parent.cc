@@ -132,8 +132,7 @@ int run_workers(const server::RoleCommand& command, const std::vector<std::strin
                   quantity_text(plan->size(), "worker")));
   for (const std::string& warning : server::mistyped_variable_warnings()) log.warning(warning);
   for (const std::string& warning : server::redis_leftover_warnings(settings)) log.warning(warning);
-  if (const std::string warning = server::keep_own_log_on(settings, command.given); !warning.empty())
-    log.warning(warning);
+  server::keep_own_log_on(settings, command.given, log);
   if (Status found = server::complete_announced_host(settings, log); !found.ok())
     return parent_failed(settings, found, &log);
   const Status outcome = WorkerParent(settings, arguments, log).run(*std::move(plan));

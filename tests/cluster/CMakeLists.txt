@@ -4,7 +4,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade long_elements cache memory
              locks stored_replies protected kept_keys compressed script_users workers expiry_hold restart moving_keys
              other_cluster recover_from_logs recover_users user_commands presence probes scaling info top advice
-             cache_backup messages unsharded)
+             cache_backup messages unsharded default_log)
   add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
@@ -41,11 +41,13 @@ chainring_test_needs("cluster: tls" PACKAGES python3-cryptography openssl)
 set_tests_properties("cluster: tls" PROPERTIES TIMEOUT 900 COST 20
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 
-add_test(NAME "cluster: container" COMMAND ${PROJECT_SOURCE_DIR}/tests/torture/in_namespaces.sh
-  ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/container_test.py)
-chainring_test_needs("cluster: container" PACKAGES iproute2)
-set_tests_properties("cluster: container" PROPERTIES TIMEOUT 900 COST 15
-  ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
+foreach(name container host_network)
+  add_test(NAME "cluster: ${name}" COMMAND ${PROJECT_SOURCE_DIR}/tests/torture/in_namespaces.sh
+    ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+  chainring_test_needs("cluster: ${name}" PACKAGES iproute2)
+  set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
+    ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
+endforeach()
 
 # The program with commands that crash on purpose. The linker puts crashing_commands.cc between the product's own
 # objects, so the product has no such code.
@@ -71,13 +73,13 @@ endforeach()
 foreach(name coordinators secrets moves recover upgrade long_elements memory protected script_users expiry_hold
              recover_from_logs recover_users user_commands presence probes scaling connecting transfer_rights
              kept_keys compressed stored_replies other_cluster environment container crash assertions advice moving_keys
-             cache_backup own_disk)
+             cache_backup own_disk default_log host_network)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()
 foreach(name locks workers reshard advice moving_keys unsharded
              up coordinators secrets recover routers upgrade script_users expiry_hold restart recover_from_logs
              recover_users user_commands presence probes scaling connecting transfer_rights environment container
-             other_cluster tls assertions host router_inside own_disk)
+             other_cluster tls assertions host router_inside own_disk default_log host_network)
   chainring_test_needs("cluster: ${name}" WAITS)
 endforeach()
 

@@ -147,6 +147,7 @@ class UpInAContainer(unittest.TestCase):
         self.assertTrue((self.data / "n1" / "pid").exists())
         Container(self, host="a-third-box", **environment).await_ready()
         with Client(PORT, password=PASSWORD) as client:
+            self.assertEqual(client.call("GET", "key"), b"value")  # [log-by-default]
             self.assertEqual(client.call("GET", "lock:a"), b"me")
         self.assertEqual((self.data / "peer-secret").read_text(), secret)
 

@@ -46,6 +46,7 @@ class Hosts(unittest.TestCase):
         self.running = {}
         self.options = []
         self.tls = None
+        self.program = BINARY
 
     def tearDown(self):
         self.kill(*self.running)
@@ -57,9 +58,9 @@ class Hosts(unittest.TestCase):
         folder.mkdir(exist_ok=True)
         return folder
 
-    def launch(self, key, *words, program=BINARY):
+    def launch(self, key, *words, program=None):
         with open(self.directory / f"{key}.log", "wb") as log:
-            line = [program, *words, "--lease-ms", 3000, "--request-timeout-ms", 20000, *self.options]
+            line = [program or self.program, *words, "--lease-ms", 3000, "--request-timeout-ms", 20000, *self.options]
             self.running[key] = Process(list(map(str, line)), stderr=log, env=self.environment)
 
     def start(self, *hosts, listed=THREE):
@@ -215,6 +216,7 @@ class Life(Hosts):
     def test_all_copies_are_saved_although_one_router_drains_for_longer(self):
         """[pairs-stop-together]"""
         self.options = ["--drain-timeout-ms", 48000]  # a quarter of it is for busy workers
+        self.options += ["--appendonly", "no"]  # so that only a save keeps the keys
         self.begin()
         with self.client(2) as worker, self.client(2) as busy, contextlib.suppress(ConnectionError):
             worker.call("BLPOP", "jobs", "0.01")
@@ -264,7 +266,7 @@ class Life(Hosts):
             self.assertEqual(client.call("CONFIG", "GET", "timeout")[1], b"777")
 
     def test_a_single_host_reopens_its_logs_and_saves_when_the_parent_is_killed(self):
-        self.options = ["--logfile", self.directory / "file.log", "--copies", 1]
+        self.options = ["--logfile", self.directory / "file.log", "--copies", 1, "--appendonly", "no"]
         self.start(1, listed=[1])
         self.settle(named("n", 1), named("c", 1))
         self.fill()

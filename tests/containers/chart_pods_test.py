@@ -40,7 +40,7 @@ class Agreement(unittest.TestCase):
         changed = release.Values(image="next", nodes=5, wanted_nodes=4, grace_seconds=17, pre_stop_seconds=2,
                                  lease_ms=2500, request_timeout_ms=20000, copy_rate=1000, repair_after_ms=5000,
                                  routers_drain_ms=500, on_delete=True, readmit=True, workers=2, backups=3,
-                                 routers_save=True)
+                                 routers_save=True, appendonly=None)
         for values in (release.Values(), changed):
             with self.subTest(values):
                 suite, chart = release.describe(values), render(chart_values(values), release.SECRETS)
@@ -89,6 +89,10 @@ class Scaling(FromTheChart, rollouts_test.Scaling):
 
 class Reinstall(FromTheChart, rollouts_test.Reinstall):
     kill_delay_seconds = 0  # unlike in the suite, the node is killed on time
+
+
+class DefaultLog(FromTheChart, rollouts_test.DefaultLog):
+    pass
 
 
 class Upgrade(FromTheChart, rollouts_test.Upgrade):
@@ -229,13 +233,6 @@ class RecoveryWithTlsAndLogs(WithTlsAndLogs, Recovery):
                           lambda: "serve-older" in self.coordinator(0).execute("chainring", "status").stdout)
         self.command("serve-older", "--yes")
         self.finish_recovery()
-
-    def wait_until_the_keys_are_in_the_logs(self):
-        """A crash loses the last second, so this waits until some later writes have reached each disk."""
-        for marker in ("first marker", "second marker", "third marker"):
-            self.command("ask", "SET", "marker", marker, pod=self.routers[0])
-            for folder in (self.cluster.claim(node.name) for node in self.nodes):
-                self.cluster.wait(marker, lambda: subprocess.call(["grep", "-rqs", marker, folder]) == 0)
 
 
 if __name__ == "__main__":

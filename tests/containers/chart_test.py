@@ -71,6 +71,7 @@ REFUSED = [
     ({"tls": {"authClients": "yes"}}, "needs tls.existingSecret"),
     ({"settings": {"requirepass": "open"}}, "is a secret"),
     ({"nodes": {"settings": {"announce-host": "elsewhere"}}}, "sets announce-host itself"),
+    ({"nodes": {"settings": {"appendonly": True}}}, "sets appendonly itself"),
     ({"fullnameOverride": "x" * 37}, "at most 36"),
     ({**BACKUP, "routers": {"replicas": 0}}, "needs a router"),
     ({"backup": {"keep": 0}}, "keep"),
@@ -151,6 +152,18 @@ class Rendering(unittest.TestCase):
                 ("coordinator", "READMIT_COORDINATOR", "yes"), ("node", "APPENDONLY", "yes"),
                 ("node", "MAXMEMORY", "auto"), ("node", "TLS_PORT", "7401"), ("router", "TLS_CLUSTER", "yes")):
             self.assertEqual(found[role].get(f"CHAINRING_{setting}"), value, (role, setting))
+
+    def test_only_a_new_cluster_is_told_to_keep_a_log(self):
+        """[log-by-default]"""
+        cache = {"maxmemoryPolicy": "allkeys-lru"}
+        for values, own, initial in (
+                ({}, None, "yes"), ({"maxmemoryPolicy": "volatile-lru"}, None, "yes"), (cache, None, "no"),
+                ({**cache, "nodes": {"settings": {"evict-only": ["db=1"]}}}, None, "yes"),
+                ({"settings": {"save-on-stop": False}}, None, "no"), ({"appendonly": False}, "no", None),
+                ({**cache, "appendonly": True}, "yes", None)):
+            found = {role: environment(one) for role, one in pod_templates(rendered(values).values()).items()}
+            self.assertEqual((found["node"].get("CHAINRING_APPENDONLY"),
+                              found["coordinator"].get("CHAINRING_INITIAL_APPENDONLY")), (own, initial), values)
 
     def test_probes_and_scrapes_use_tls_when_plain_connections_are_refused(self):
         for allows_plain, scheme in ((False, "https"), (True, "http")):
@@ -338,7 +351,7 @@ class Upgrades(Installed):
                 self.assert_refused(self.upgrade({}, options=[apply]), "a rolling update would hang")
                 for strategy in ("OnDelete", "RollingUpdate", "OnDelete"):
                     succeeded(self.upgrade({"updateStrategy": strategy}, options=[apply, "--reuse-values"]))
-                succeeded(self.upgrade(image | BACKUP, options=[apply]))
+                succeeded(self.upgrade(image | BACKUP | {"appendonly": False}, options=[apply]))
                 for role in ("coordinator", "node"):
                     self.assertEqual(self.templates()[role], old[role])
 
@@ -410,6 +423,13 @@ class Upgrades(Installed):
     def test_a_grace_period_that_is_too_short_for_the_memory_is_reported(self):
         self.assertNotIn("WARNING", succeeded(self.upgrade({})))
         self.assertIn("A full node needs 154 s", succeeded(self.upgrade({"nodes": {"memory": "8Gi"}})))
+
+    def test_volumes_that_are_too_small_for_a_log_are_reported_only_at_an_installation(self):
+        """[log-fits]"""
+        large = {"nodes": {"memory": "5Gi"}}
+        self.assertNotIn("WARNING", succeeded(self.upgrade(large)))
+        succeeded(server.run("helm", "uninstall", "cache", *self.namespace))
+        self.assertIn("a full node needs 12880M", succeeded(self.upgrade(large)))
 
     def test_larger_volumes_need_a_new_stateful_set(self):
         larger, templates = {"nodes": {"storage": {"size": "20Gi"}}}, self.templates()

@@ -16,6 +16,7 @@ def chart_values(values):
 
     return {"image": {"tag": values.image},
             "auth": {"existingSecret": "auth"},
+            "appendonly": values.appendonly,
             "updateStrategy": "OnDelete" if values.on_delete else "RollingUpdate",
             "timing": {"leaseMs": values.lease_ms, "requestTimeoutMs": values.request_timeout_ms},
             "backup": {"enabled": values.backups > 0, "keep": values.backups or 1, "accessMode": "ReadWriteMany",

@@ -24,7 +24,7 @@ PROBE_TIMEOUT_SECONDS = 10
 PROBE_FAILURES_MAX = 3  # in a row
 # What the Containerfile sets.
 IMAGE_ENVIRONMENT = {"PATH": "/image:/usr/sbin:/usr/bin", "CHAINRING_CONTAINER": "yes", "CHAINRING_DIR": "/data",
-                     "CHAINRING_MAXMEMORY": "auto"}
+                     "CHAINRING_MAXMEMORY": "auto", "CHAINRING_INITIAL_APPENDONLY": "auto"}
 
 _host_numbers = itertools.cycle(range(1, 254))
 

@@ -36,6 +36,7 @@ class Values:
     readmit: bool = False
     backups: int = 0  # how many are kept; 0 switches them off
     routers_save: bool = False
+    appendonly: bool | None = False  # most scenes are about copying and saving, which a log would spare the nodes
 
     def settings(self, role):
         """Further settings. io_uring is off because the seccomp profile of real pods forbids it."""
@@ -103,9 +104,13 @@ def _settings(role, values):
         "port": PORTS[role], "http-port": PORTS[role] + 1000, "dir": "/data",
         "coordinators": ",".join(f"{name}={name}.{domain}:{PORTS['coordinator']}" for name in names),
         "requirepass-file": "/etc/chainring-auth/password", "peer-secret-file": "/etc/chainring-auth/peer-secret",
-        "maxmemory": "auto", "maxmemory-policy": "noeviction", "appendonly": "no", "tls-cluster": "no",
+        "maxmemory": "auto", "maxmemory-policy": "noeviction", "tls-cluster": "no",
         "heartbeat-ms": 200, "election-ms": 500, "lease-ms": values.lease_ms,
         "request-timeout-ms": values.request_timeout_ms}
+    if values.appendonly is not None:
+        common["appendonly"] = "yes" if values.appendonly else "no"
+    elif role == "coordinator":
+        common["initial-appendonly"] = "yes"
     saving = {"dir": "/backups"} if values.routers_save else {"dbfilename": "none"}
     return common | {
         "coordinator": {"initial-nodes": 3, "copies": 3, "node-count-file": "/etc/chainring-size/nodes",

@@ -120,6 +120,32 @@ class Reinstall(Scene):
                 and self.status()["reshard"].get("copying"))
 
 
+class DefaultLog(Scene):
+    """[log-by-default]"""
+
+    def logs(self):
+        return {one.get("log") for one in self.status()["members"] if one.get("slots")}
+
+    def test_a_new_release_keeps_its_keys_when_all_pods_are_killed(self):
+        self.install(appendonly=None)
+        self.assertEqual(self.logs(), {"counts"})
+        self.wait_until_the_keys_are_in_the_logs()
+        old = self.cluster.pods(self.cluster.release.coordinators) + self.nodes
+        self.cluster.lose(old)
+        self.cluster.wait("the pods to end", lambda: all(pod.gone for pod in old))
+        self.cluster.pending.clear()
+        self.cluster.wait_for_rollout()
+        self.assert_nothing_is_lost()
+
+    def test_an_upgrade_to_the_default_switches_no_log_on(self):
+        self.install(appendonly=False)
+        self.upgrade(appendonly=None)
+        self.cluster.wait_for_rollout()
+        self.assertEqual(self.logs(), {None})
+        self.assertIn("keys_without_log", [one["kind"] for one in self.status()["warnings"]])
+        self.assert_nothing_is_lost()
+
+
 class Upgrade(Scene):
     """The steps are those of docs/operations/kubernetes.md."""
 

@@ -4,6 +4,7 @@ import contextlib
 import dataclasses
 import json
 import pathlib
+import subprocess
 import tempfile
 import unittest
 
@@ -114,6 +115,13 @@ class Scene(unittest.TestCase):
         for writer in self.writers:
             before = len(writer.written)
             self.cluster.wait("further writes", lambda: len(writer.written) > before + 10)
+
+    def wait_until_the_keys_are_in_the_logs(self):
+        """A crash loses the last second, so this waits until some later writes have reached each disk."""
+        for marker in ("first marker", "second marker", "third marker"):
+            self.command("ask", "SET", "marker", marker, pod=self.routers[0])
+            for folder in (self.cluster.claim(node.name) for node in self.nodes):
+                self.cluster.wait(marker, lambda: subprocess.call(["grep", "-rqs", marker, folder]) == 0)
 
     # ---- checks
 

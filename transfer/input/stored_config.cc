@@ -1,6 +1,7 @@
 #include "transfer/input/stored_config.h"
 
 #include "base/settings/eviction_scope.h"
+#include "base/settings/log_choice.h"
 #include "engine/rdb/rdb_file.h"
 #include "io/whole_file.h"
 #include "node/disk/map_format.h"
@@ -40,6 +41,7 @@ std::optional<engine::BackupConfig> config_of_map_files(const std::vector<std::s
   config.add_map_rules(newest.table.rules);
   for (const auto& [name, value] : newest.settings.values) config.settings[name] = value;
   config.settings.erase(std::string(kEvictOnlyOfNodes));  // options are no part of a backup
+  config.settings.erase(std::string(kLogOfBootstrap));
   return config;
 }
 

@@ -57,7 +57,11 @@ struct FoundWithRulesEntry {
   static constexpr EntryType kType = EntryType::found_with_rules;
   FoundEntry found;
   std::vector<std::string> rules;  // placement rules
-  void fields(auto& a) { a(found, rules); }
+  bool chooses_log = false;        // [log-by-default]
+  void fields(auto& a) {
+    a(found, rules);
+    if (a.version() >= kGrowthVersion) a(chooses_log);
+  }
 };
 
 // The first entry of the next generation of a cluster that has lost all its coordinators [next-generation]. It replaces

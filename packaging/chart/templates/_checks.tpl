@@ -37,8 +37,11 @@
   {{- fail (printf "%d %s cannot hold %d copies. Raise nodes.replicas or nodes.wanted, or lower copies." $wanted (ternary "node" "nodes" (eq $wanted 1)) (int .Values.copies)) -}}
 {{- end -}}
 
-{{- /* All nodes fill up together, so volumes that are too small would fail for all copies at once. */ -}}
-{{- $disk := mul (include "chainring.dataMegabytes" .) (ternary 4 1 .Values.appendonly) -}}
+{{- /*
+All nodes fill up together, so volumes that are too small would fail for all copies at once. With appendonly null, the
+volumes may be those of an existing cluster without a log, and cannot grow. NOTES.txt and the nodes warn instead.
+*/ -}}
+{{- $disk := mul (include "chainring.dataMegabytes" .) (ternary 4 1 (not (empty .Values.appendonly))) -}}
 {{- if lt (int64 (include "chainring.megabytes" .Values.nodes.storage.size)) $disk -}}
   {{- fail (printf "nodes.storage.size must be at least %dM with this nodes.memory and appendonly, or full nodes cannot write their data to disk." $disk) -}}
 {{- end -}}

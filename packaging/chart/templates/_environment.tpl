@@ -19,7 +19,6 @@ Nothing here may depend on the number of nodes or routers, or scaling would rest
   "CHAINRING_REQUIREPASS_FILE" "/etc/chainring-auth/password"
   "CHAINRING_PEER_SECRET_FILE" "/etc/chainring-auth/peer-secret"
   "CHAINRING_MAXMEMORY_POLICY" $values.maxmemoryPolicy
-  "CHAINRING_APPENDONLY" $values.appendonly
   "CHAINRING_HEARTBEAT_MS" $values.timing.heartbeatMs
   "CHAINRING_ELECTION_MS" $values.timing.electionMs
   "CHAINRING_LEASE_MS" $values.timing.leaseMs
@@ -27,6 +26,12 @@ Nothing here may depend on the number of nodes or routers, or scaling would rest
   "CHAINRING_STOP_WITHIN" (sub .grace ($own.preStopSeconds | default 0))
   "CHAINRING_TLS_CLUSTER" (or $values.tls.cluster (not (empty $values.tls.existingSecret)))
 -}}
+{{- if kindIs "bool" $values.appendonly -}}
+  {{- $_ := set $fixed "CHAINRING_APPENDONLY" $values.appendonly -}}
+{{- else if eq .role "coordinator" -}}
+  {{- /* Only the cluster knows whether it is new. Under `helm template`, every upgrade looks like an installation. */ -}}
+  {{- $_ := set $fixed "CHAINRING_INITIAL_APPENDONLY" (include "chainring.newClusterLogs" .top) -}}
+{{- end -}}
 {{- if eq .role "coordinator" -}}
   {{- /* Every cluster has at least `copies` nodes. Further ones join by themselves. */ -}}
   {{- $_ := set $fixed "CHAINRING_INITIAL_NODES" $values.copies -}}
@@ -67,7 +72,7 @@ Nothing here may depend on the number of nodes or routers, or scaling would rest
     {{- if regexMatch "^(requirepass|peer-secret|tls-key-file-pass)" $name -}}
       {{- fail (printf "The setting %s is a secret, and must not be a value. Use auth.existingSecret." $name) -}}
     {{- end -}}
-    {{- if or (hasKey $fixed $variable) (hasKey $fields $variable) -}}
+    {{- if or (hasKey $fixed $variable) (hasKey $fields $variable) (hasSuffix "appendonly" $name) -}}
       {{- fail (printf "The chart sets %s itself. Take it out of `settings`, and see values.yaml." $name) -}}
     {{- end -}}
     {{- $_ := set $free $variable $value -}}
@@ -89,6 +94,17 @@ Nothing here may depend on the number of nodes or routers, or scaling would rest
 - name: {{ $variable }}
   value: {{ include "chainring.settingText" $value | quote }}
 {{- end }}
+{{- end -}}
+
+{{/*
+Whether a new cluster keeps a log if appendonly is null: yes or no. It is the rule of `initial-appendonly auto`, which
+the coordinators cannot apply themselves, because they do not get nodes.settings.
+*/}}
+{{- define "chainring.newClusterLogs" -}}
+{{- $settings := mergeOverwrite (deepCopy .Values.settings) (deepCopy .Values.nodes.settings) -}}
+{{- $isCache := and (hasPrefix "allkeys-" .Values.maxmemoryPolicy) (empty (get $settings "evict-only")) -}}
+{{- $savesNothing := has (get $settings "save-on-stop" | toString | lower) (list "no" "false") -}}
+{{- ternary "no" "yes" (or $isCache $savesNothing) -}}
 {{- end -}}
 
 {{/* Helm reads numbers as floats, and would write a million as 1e+06. Kubernetes would expand $(NAME) in a text. */}}

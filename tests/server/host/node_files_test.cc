@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "tests/support/fixtures.h"
+#include "tests/support/listed_log.h"
 
 namespace chainring::server {
 
@@ -27,11 +28,14 @@ TEST_CASE("keep_own_log_on: only an explicit no switches off the log of a node",
   REQUIRE(settings.set(Setting::dir, directory.path()).ok());
   REQUIRE(settings.set(Setting::name, "n1").ok());
   std::ofstream(directory.path() + "/n2-log-a-b-1.aof") << "x";
-  CHECK(keep_own_log_on(settings, {}).empty());
+  ListedLog log;
+  keep_own_log_on(settings, {}, log);
   std::ofstream(directory.path() + "/n1-2-log-a-b-1.aof") << "x";
-  CHECK(contains(keep_own_log_on(settings, {Setting::appendonly}), "are deleted"));
+  keep_own_log_on(settings, {Setting::appendonly}, log);
   CHECK_FALSE(settings.flag(Setting::appendonly));
-  CHECK(contains(keep_own_log_on(settings, {}), "--appendonly no"));
+  keep_own_log_on(settings, {}, log);
+  REQUIRE(log.warnings.size() == 1);
+  CHECK(contains(log.warnings[0], "are deleted"));
   CHECK(settings.flag(Setting::appendonly));
 }
 

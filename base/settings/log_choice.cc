@@ -1,0 +1,17 @@
+#include "base/settings/log_choice.h"
+
+#include "base/settings/eviction_scope.h"
+
+namespace chainring {
+
+bool chooses_log(const Settings& coordinator) {
+  const std::string_view wish = coordinator.text(Setting::initial_appendonly);
+  if (wish == "no") return false;
+  if (coordinator.was_set(Setting::appendonly)) return coordinator.flag(Setting::appendonly);
+  if (wish == "yes") return true;
+  const bool may_evict_all = coordinator.text(Setting::maxmemory_policy).starts_with("allkeys-") &&
+                             EvictionScope::of(coordinator.text(Setting::evict_only)).has_all_keys();
+  return coordinator.flag(Setting::save_on_stop) && !may_evict_all;
+}
+
+}  // namespace chainring
