@@ -61,6 +61,7 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   group_.flush();
   if (replacement_ && !group_.is_pending(replacement_->index)) lead_recovered_cluster();
   group_.sync_roster();
+  replies_.follow_memory();
   user_feed_.follow();
   if (std::exchange(followed_shared_revision_, state_.shared_revision()) != state_.shared_revision()) {
     const protocol::Shared shared = shared_of(state_, leading_ ? leading_->locks.time() : state_.lock_time());
@@ -78,6 +79,7 @@ void Coordinator::turn(Now now, std::span<const NetEvent> events) {
   if (std::exchange(kept_.restarts.own_is_due, false)) exit_for_restart();
   process_reporter_.end_turn();
   state_.locks().free_some(kFreedLocksPerTurnMax);
+  free_pages_.limit(clients_.facts().allocator, env_.settings.memory_budget(), now.mono);
   if (asked_to_end_at_ != kNever && !stopping()) end_unless_needed();
   if (stopping() && (!leading_ || now.mono >= stop_at_)) group_.end(Status());
   if (!finished()) agenda_.end_turn();

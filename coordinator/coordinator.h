@@ -10,6 +10,7 @@
 
 #include <memory>
 
+#include "base/settings/free_pages.h"
 #include "base/world/agenda.h"
 #include "coordinator/leadership.h"
 #include "coordinator/make_coordinator.h"
@@ -129,6 +130,7 @@ class Coordinator final : public CoordinatorProcess, private raft::StateMachine,
   // What the names of locks were last derived from: the rules in force, and the beginning of their change.
   std::optional<std::pair<std::vector<std::string>, TableVersion>> followed_rules_;
   Agenda agenda_;
+  FreePages free_pages_;
   std::optional<ClusterFounder::Replacement> replacement_;  // Raft's leader acts as a follower until it is applied
   uint64_t followed_shared_revision_ = 1;                   // by this process itself
   Micros asked_to_end_at_ = kNever;

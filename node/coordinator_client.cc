@@ -105,6 +105,8 @@ void CoordinatorClient::confirm_table() {
 void CoordinatorClient::on_shared(const protocol::Shared& said) {
   if (std::exchange(view_.shared_revision, said.revision) != said.revision) send_soon();  // the leader waits for it
   store_.chains().acknowledgements().note_revision(said.revision);
+  if (!said.scripts.known.empty())  // the coordinators may have more memory than this node [state-fits]
+    store_.scripts.shrink_to(static_cast<size_t>(view_.settings.memory_budget().transactions));
   store_.scripts.learn(said.scripts);
   if (view_.quarantine.follow(said.crashes)) abort_quarantined();
   view_.paused_until = said.pause_ms == 0 ? 0 : view_.now.mono + said.pause_ms * kMicrosPerMilli;

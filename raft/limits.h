@@ -22,7 +22,7 @@ struct Limits {
 inline constexpr uint64_t kSegmentBytesDefault = uint64_t{8} << 20;  // a longer segment of the log is full
 // Each of the four files of a ReservedLog has a multiple of this size.
 inline constexpr uint64_t kReservedUnitBytesDefault = uint64_t{4} << 20;
-// With this many bytes of applied entries in memory a snapshot is due.
+// With this many bytes of applied entries in memory a snapshot is due, unless the owner has set a lower limit.
 inline constexpr uint64_t kLogBytesMax = uint64_t{64} << 20;
 
 }  // namespace chainring::raft

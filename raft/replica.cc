@@ -18,9 +18,10 @@ namespace {
 
 // The next snapshot waits while a peer is being sent one, until the log is this many times too long.
 constexpr uint64_t kSnapshotDelayMax = 4;
-// A server whose disk does not finish a snapshot, or is full, stops listening when its log has so many bytes. So its
-// memory stays bounded, and another server takes over if it leads.
-constexpr uint64_t kHeldLogBytesMax = 2 * kSnapshotDelayMax * kLogBytesMax;
+// A server whose disk does not finish a snapshot, or is full, stops listening when its log is this many times too
+// long, and has at least so many bytes. So its memory stays bounded, and another server takes over if it leads.
+constexpr uint64_t kHeldLogTimesMax = 2 * kSnapshotDelayMax;
+constexpr uint64_t kHeldLogBytesMin = uint64_t{16} << 20;
 // After a snapshot for which the disk had no space.
 constexpr Micros kSnapshotRetryInterval = kMicrosPerSecond;
 
@@ -104,6 +105,8 @@ struct Replica::State {
   ReservedLog* reserved = nullptr;  // the same object, if it is of this kind
   Reservation reservation;
   bool may_reserve = false;
+  uint64_t log_bytes_max = kLogBytesMax;
+  Micros full_log_answers_at = 0;
   LogStore::Work repair;  // until it has succeeded, the server takes no part in its group
   Micros repair_at = 0;
   uint64_t awaited_log_bytes = 0;  // the capacity for which the next entry waits; 0: none waits
@@ -178,6 +181,12 @@ DiskSpace Replica::disk_space() const {
   return space;
 }
 
+void Replica::limit_log(uint64_t bytes) { state_->log_bytes_max = std::min(bytes, kLogBytesMax); }
+
+bool Replica::is_log_full() const {
+  return state_->own && state_->core->log().bytes() > (kSnapshotDelayMax + 1) * state_->log_bytes_max;
+}
+
 bool Replica::founded() const { return state_->core.has_value(); }
 
 Status Replica::found(const Configuration& configuration, Micros now) {
@@ -222,9 +231,16 @@ Micros Replica::next_tick() const {
 
 void Replica::step(const Message& message) {
   if (!state_->core || state_->repair) return;
-  if (state_->core->log().bytes() > kHeldLogBytesMax && (state_->own || disk_space().is_full)) return;
+  const uint64_t held_max = std::max(kHeldLogTimesMax * state_->log_bytes_max, kHeldLogBytesMin);
+  if (state_->core->log().bytes() > held_max && (state_->own || disk_space().is_full)) return;
   if (message.type == MessageType::snapshot && !state_->make_room_for_chunk(message)) return;
-  state_->core->step(message);
+  if (message.entries.empty() || !is_log_full()) return state_->core->step(message);
+  // The leader has to hear from this server, but it sends the entries again after each answer.
+  if (state_->now < state_->full_log_answers_at) return;
+  state_->full_log_answers_at = state_->now + state_->options.heartbeat_us;
+  Message heartbeat = message;
+  heartbeat.entries.clear();
+  state_->core->step(heartbeat);
 }
 
 // Returns false while the files are too small, and the leader then repeats the chunk. An installed snapshot that cannot
@@ -275,7 +291,7 @@ Status Replica::State::flush() {
   if (Status status = begin_sync(); !status) return status;
   if (Status status = collect_messages(); !status) return status;
   apply_committed();
-  if (may_reserve) reservation.grow(state_bytes_needed(), log_bytes_needed(), now);
+  if (may_reserve) reservation.grow(state_bytes_needed(), log_bytes_needed(), now, 2 * log_bytes_max);
   if (Status status = continue_snapshot(); !status) return status;
   if (Status status = delete_needless_files(); !status) return status;
   report_leadership();
@@ -428,7 +444,7 @@ bool Replica::State::snapshot_is_due() const {
     if (awaited_log_bytes != 0 && reservation.space().is_full) return true;
     if (reserved->bytes_through(core->applied()) / times >= reservation.log_bytes_between_snapshots()) return true;
   }
-  return (every > 0 && unsaved / times >= every) || log_reaches(times * kLogBytesMax);
+  return (every > 0 && unsaved / times >= every) || log_reaches(times * log_bytes_max);
 }
 
 // The file gets its name only when the log has the snapshot's last entry on disk, so that the log continues it. But a
@@ -479,7 +495,7 @@ Status Replica::State::continue_snapshot() {
 void Replica::State::compact(const SnapshotMark& mark) {
   const EntryLog& entries = core->log();
   if (mark.index <= entries.snapshot().index) return;  // a leader has sent a newer one meanwhile
-  const uint64_t kept = log_reaches(kLogBytesMax) ? 0 : std::min(mark.index, options.snapshot_entries / 2);
+  const uint64_t kept = log_reaches(log_bytes_max) ? 0 : std::min(mark.index, options.snapshot_entries / 2);
   core->compact(mark, std::max(entries.base(), std::min(mark.index - kept, core->stable())));
 }
 

@@ -98,6 +98,12 @@ class Replica {
   void allow_reserved_log();
   [[nodiscard]] DiskSpace disk_space() const;
 
+  // A snapshot is due when the applied entries have so many bytes, or kLogBytesMax if that is less [state-fits].
+  void limit_log(uint64_t bytes);
+  // Whether the log has five times that size, and a snapshot is under way that will shorten it. A follower then takes
+  // no entries, and a leader's owner should propose no large ones.
+  [[nodiscard]] bool is_log_full() const;
+
   // Sets the time for all calls of a turn: call it first.
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const;  // when tick() is to be called next

@@ -7,12 +7,12 @@
 // Thread-safety: none; all calls come from one event loop. Transport, Random and Log are not owned and outlive it.
 #pragma once
 
+#include "base/settings/free_pages.h"
 #include "base/world/agenda.h"
 #include "base/world/process.h"
 #include "router/culprits.h"
 #include "router/flow/patience.h"
 #include "router/flow/reply_flow.h"
-#include "router/free_pages.h"
 #include "router/requests.h"
 #include "router/route/leader_link.h"
 #include "router/sentinel/hand_over.h"
@@ -115,7 +115,7 @@ class Router final : public Process, private Links::Handler {
   Backpressure backpressure_{clients_, dispatcher_, settings_};
   ReplyFlow reply_flow_{clients_, links_, dispatcher_};
   Patience patience_{links_, dispatcher_, operations_, table_, settings_};
-  EvalTexts eval_texts_{links_};
+  EvalTexts eval_texts_{links_, settings_};
   WaitingKeys waiting_keys_{links_, table_, clients_};
   session::LockWaits lock_waits_{links_.leader(), clients_};
   Channels channels_{clients_, links_, dispatcher_, table_, transport_, identity_.incarnation};

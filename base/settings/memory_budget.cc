@@ -30,6 +30,18 @@ MemoryBudget router_budget(int64_t limit) {
           true};
 }
 
+// The log is in memory twice, and may grow to five times its part until a snapshot is done.
+MemoryBudget coordinator_budget(int64_t limit, bool is_cgroup_limit) {
+  const int64_t spare = limit - kIdleProcessBytes;
+  return {.transactions = std::max(spare / 8, 8 * kBudgetPartMin),
+          .clients = part_of(spare, 16),
+          .in_flight = 2 * part_of(spare, 32),
+          .free_pages = is_cgroup_limit ? part_of(spare, 16) : MemoryBudget::kUnlimited,
+          .sockets = part_of(spare, 16),
+          .state = part_of(spare, 2),
+          .log = part_of(spare, 16) / 2};
+}
+
 // The node's budget has the code, the free pages and the unassigned part of the process, so the clients get more.
 MemoryBudget inner_router_budget(int64_t limit) {
   MemoryBudget budget = router_budget(limit + kOtherProcessBaseBytes / 2);

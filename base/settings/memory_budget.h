@@ -17,6 +17,7 @@ struct SystemMemory {
 // A process without data: its code, its stacks, the structures of all slots, and the buffers of its links.
 inline constexpr int64_t kNodeBaseBytes = 48 << 20;
 inline constexpr int64_t kOtherProcessBaseBytes = 24 << 20;
+inline constexpr int64_t kIdleProcessBytes = 12 << 20;  // of a coordinator or a parent, which have few clients
 // The percentage of the memory for the routers that share it with nodes, unless that is too little for them to work.
 inline constexpr int64_t kRoutersShare = 12;
 
@@ -32,6 +33,9 @@ struct MemoryBudget {
   int64_t sockets = kUnlimited;     // the kernel's buffers, and what is read ahead of the role [socket-budget]
   // Whether a request or reply that can never fit is refused, as with `auto` or a percentage. Otherwise it runs alone.
   bool is_strict = false;
+  // Only a coordinator has these two [state-fits].
+  int64_t state = kUnlimited;  // locks, stored replies, scripts and users, with their copies
+  int64_t log = kUnlimited;    // the entries of the Raft log between two snapshots
 
   [[nodiscard]] int64_t one_client() const { return is_strict ? clients : kUnlimited; }
 };
@@ -41,6 +45,8 @@ struct MemoryBudget {
 // For a node with `data` as maxmemory, and for a router. REQUIRES: limit > 0.
 [[nodiscard]] MemoryBudget node_budget(int64_t limit, int64_t data);
 [[nodiscard]] MemoryBudget router_budget(int64_t limit);
+// For a coordinator. Its `transactions` is for one script on locks, and its `in_flight` for each of its queues.
+[[nodiscard]] MemoryBudget coordinator_budget(int64_t limit, bool is_cgroup_limit);
 // The percentage of `system_bytes` for a router inside a node, from the memory-share of each [inside-has-budget].
 [[nodiscard]] int64_t inner_router_share(int64_t system_bytes, int64_t node_share, int64_t router_share);
 // The budget for a maxmemory in bytes, or 0. It makes clients wait as `automatic` does, but it refuses nothing.

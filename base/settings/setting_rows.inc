@@ -207,10 +207,14 @@ SETTING(maxmemory, "maxmemory", bytes_or_percent, memory, .roles = kDataPath, .i
     .live = true, .shared = true, .everyday = true,
     .doc = "A node's memory limit for data, in bytes, for all its workers together; 0 means no limit. A percentage "
            "refers to the memory available to the node. auto is the most that leaves enough for its buffers.")
-SETTING(memory_share, "memory-share", integer, memory, .roles = kNode | kRouter, .initial = "100", .least = 1,
+SETTING(memory_share, "memory-share", integer, memory, .initial = "100", .least = 1,
     .greatest = 100, .live = true, .under_up = "it divides the memory among its processes; maxmemory limits each node",
-    .doc = "The percentage of the cgroup's or machine's memory that this node or router may use, with all its workers. "
+    .doc = "The percentage of the cgroup's or machine's memory that this process may use, with all its workers. "
            "Lower it if other processes share that memory.")
+SETTING(coordinator_share, "coordinator-share", integer, memory, .roles = kUpCommand, .initial = "5", .least = 1,
+    .greatest = 80,
+    .doc = "The percentage of the memory that `host` or `up` sets aside for Raft locks, scripts and users. The nodes "
+           "get that much less.")
 SETTING(memory_limit, "memory-limit", bytes, memory, .initial = "0",
     .doc = "The memory of the container or machine, in bytes, for platforms that hide their limit. It counts like the "
            "limit of a cgroup, and the lowest limit applies. 0 states no limit.")

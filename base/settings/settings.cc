@@ -355,6 +355,10 @@ void Settings::update_budget() {
   const int64_t bytes = given <= 0 ? 0 : std::max<int64_t>(given / memory_parts(), 1);  // 0 would mean no limit
   budget_ = {.data = bytes};
   if (limit == 0) return;
+  if (role_ == kCoordinatorRole) {
+    budget_ = coordinator_budget(limit, system_memory_.is_cgroup_limit);
+    return;
+  }
   const bool is_percentage = given < 0 && !is_automatic;
   // [inside-has-budget]: both roles of a pair are strict. If the shares overlap, the node has less for its buffers.
   const int64_t of_router = system_memory_.bytes / 100 * system_memory_.inner_router_share;

@@ -111,6 +111,7 @@ void GroupLinks::update_from_probe(Other& other, const protocol::Probe& probe, M
   other.founded = probe.founded;
   other.ending = probe.ending;
   other.disk = {probe.is_disk_full, probe.state_bytes_max};
+  other.state_memory_max = probe.state_memory_max;
   other.heard_at = now;
   if (probe.host.empty()) return;
   other.announced = {probe.host, probe.port};
@@ -214,10 +215,11 @@ void GroupLinks::on_event(const NetEvent& event, Micros now, const peer::PeerIde
   for (const auto& [answer, versions] : answers) on_probe(answer, versions);
 }
 
-void GroupLinks::send(const raft::Message& message, Transport& transport) {
+void GroupLinks::send(const raft::Message& message, Transport& transport, size_t entry_bytes_max) {
+  const size_t room = message.entries.empty() ? kUnsentBytesMax : std::min(entry_bytes_max, kUnsentBytesMax);
   for (const auto& other : others_) {
     if (other->server != message.to || !other->link->up()) continue;
-    if (transport.unsent(other->link->conn()) <= kUnsentBytesMax) {
+    if (transport.unsent(other->link->conn()) <= room) {
       other->link->send(protocol::FrameType::raft, message);
     }
     return;

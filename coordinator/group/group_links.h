@@ -35,11 +35,12 @@ class GroupLinks {
     std::unique_ptr<peer::PeerLink> link;
     // Its possible addresses, tried in turn: announced by itself, from the roster, from the configuration. Never empty.
     std::vector<Address> places;
-    raft::ServerId server = raft::kNobody;  // from the roster, or from its newest probe
-    Address announced;                      // as announced by itself; empty host: not yet
-    bool founded = false;                   // according to its newest probe
-    bool ending = false;                    // the same
-    DiskRoom disk;                          // the same
+    raft::ServerId server = raft::kNobody;   // from the roster, or from its newest probe
+    Address announced;                       // as announced by itself; empty host: not yet
+    bool founded = false;                    // according to its newest probe
+    bool ending = false;                     // the same
+    DiskRoom disk;                           // the same
+    uint64_t state_memory_max = UINT64_MAX;  // the same
     bool told_ending = false;
     protocol::SecretMarks told;  // in the last probe that was sent to it
     std::string trouble;         // what answers at its address instead
@@ -77,8 +78,9 @@ class GroupLinks {
   void on_event(const NetEvent& event, Micros now, const peer::PeerIdentity& ours, const protocol::Probe& probe,
                 const OnProbe& on_probe, const OnFrame& on_frame);
 
-  // The message is dropped when the link is down or has too much unsent; Raft sends again.
-  void send(const raft::Message& message, Transport& transport);
+  // The message is dropped when the link is down or has too much unsent; Raft sends again. For a message with
+  // entries, `entry_bytes_max` is too much already [state-fits].
+  void send(const raft::Message& message, Transport& transport, size_t entry_bytes_max);
 
   [[nodiscard]] const std::vector<std::unique_ptr<Other>>& others() const { return others_; }
   [[nodiscard]] const Other* find(raft::ServerId server) const;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/quantity.h"
+#include "base/settings/memory_budget.h"
 #include "base/text.h"
 #include "peer/name_taken.h"
 #include "raft/configuration.h"
@@ -118,7 +119,8 @@ protocol::Probe RaftGroup::probe() const {
           has_log ? sync_time() : 0,
           env_.now.mono,
           disk_.is_full,
-          disk_.state_bytes_max};
+          disk_.state_bytes_max,
+          static_cast<uint64_t>(env_.settings.memory_budget().state)};
 }
 
 bool RaftGroup::is_from_member(const protocol::Probe& probe) const {
@@ -288,6 +290,15 @@ std::string RaftGroup::refuse_growth(uint64_t state_bytes, const Growth& growth)
   return {};
 }
 
+// A coordinator that is down must be able to hold the state when it returns.
+MemoryLimit RaftGroup::least_memory() const {
+  MemoryLimit least{self_.id, static_cast<uint64_t>(env_.settings.memory_budget().state)};
+  for (const auto& other : links_.others()) {
+    if (other->state_memory_max < least.bytes) least = {other->name, other->state_memory_max};
+  }
+  return least;
+}
+
 void RaftGroup::flush() {
   if (env_.version().is_excluded()) end(env_.version().exclusion());
   if (ended_ || !replica_->founded()) return;
@@ -297,9 +308,12 @@ void RaftGroup::flush() {
   }
   // The saved version keeps an older program from taking the directory for an empty one [misfit-refuses].
   if (saved_version_ >= kDeliveryVersion) replica_->allow_reserved_log();
+  const MemoryBudget& budget = env_.settings.memory_budget();
+  replica_->limit_log(static_cast<uint64_t>(budget.log));
   if (Status flushed = replica_->flush(); !flushed.ok()) return end(std::move(flushed));
   if (ended_) return;  // an entry could not be applied
-  for (const raft::Message& message : replica_->take_messages()) links_.send(message, env_.transport);
+  for (const raft::Message& message : replica_->take_messages())
+    links_.send(message, env_.transport, static_cast<size_t>(budget.in_flight));
   log_slow_sync();
   watch_disk();
 }

@@ -12,6 +12,7 @@
 #include "coordinator/group/group_change.h"
 #include "coordinator/group/group_links.h"
 #include "coordinator/group/identity.h"
+#include "coordinator/locks/memory_room.h"
 #include "coordinator/report/states.h"
 #include "coordinator/state/ring_state.h"
 #include "raft/replica.h"
@@ -103,6 +104,8 @@ class RaftGroup {
   // Returns the error for a request that one of their disks cannot hold, or the empty text [growth-refused].
   // `state_bytes` is the size of the applied state. REQUIRES: leading().
   [[nodiscard]] std::string refuse_growth(uint64_t state_bytes, const Growth& growth) const;
+  // Of the coordinator with the least memory [state-fits]. Lifetime of the name: until the roster changes.
+  [[nodiscard]] MemoryLimit least_memory() const;
 
  private:
   [[nodiscard]] Status open_replica(raft::StateMachine& machine);

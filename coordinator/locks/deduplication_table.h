@@ -115,6 +115,9 @@ class DeduplicationTable {
 
   [[nodiscard]] size_t senders() const { return senders_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }  // the sum of bytes_of() for all senders
+  // With the copies for a snapshot. A short answer takes three times what it counts in bytes().
+  [[nodiscard]] static constexpr uint64_t memory_for(size_t bytes) { return 4 * uint64_t{bytes}; }
+  [[nodiscard]] uint64_t memory_bytes() const { return memory_for(bytes_); }
 
   void write(ByteWriter& out) const;
   [[nodiscard]] size_t snapshot_bytes() const;  // upper bound of what write() appends

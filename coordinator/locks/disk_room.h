@@ -9,12 +9,14 @@
 
 namespace chainring::coordinator {
 
-// What a request asks of the disks.
+// What a request asks of the disks and of the memory.
 struct Growth {
   uint64_t state_bytes = 0;  // that it adds to a snapshot
   uint64_t entry_bytes = 0;  // that it adds to the log
   // It may be part of a renewal or a release, such as a helper key or a script. So it is refused later than new locks.
   bool may_serve_holder = false;
+  uint64_t memory_bytes = 0;  // that it adds to State::memory_bytes()
+  bool gives_up = false;      // it releases a lock or revokes a right, so memory is refused to it last
 };
 
 // The disk of one coordinator.

@@ -75,6 +75,11 @@ struct LeaderRequest {
   // REQUIRES: is_transaction().
   [[nodiscard]] const std::string& payload() const { return args_.front(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
+  // While it waits, with its places in the queue or in the lines of its locks.
+  [[nodiscard]] size_t memory_bytes() const {
+    constexpr size_t kBytesPerArgument = 128;
+    return 2 * (sizeof *this + bytes_) + args_.size() * kBytesPerArgument;
+  }
   [[nodiscard]] RequestDigest digest() const {
     return is_transaction() ? session::RawRequest{payload(), true}.digest() : session::digest_of(views_);
   }

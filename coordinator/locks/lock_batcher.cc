@@ -52,11 +52,18 @@ bool LockBatcher::may_pass(const RequestTag& tag) const {
          tag.number - tag.answered_below < kPassingMax;
 }
 
-bool LockBatcher::has_room_for(const RequestTag& tag, WireVersion version) {
+// An entry is copied many times on its way. Answers crowd the table when they take a quarter of the state's memory.
+void LockBatcher::set_budget(const MemoryBudget& budget) {
+  entry_bytes_max_ = std::min(kEntryBytes, static_cast<size_t>(budget.log) / 2);
+  room_ = std::min(kUnconfirmedBytesMax, static_cast<size_t>(budget.in_flight) / 8);
+  crowded_from_ = std::min<uint64_t>(DeduplicationTable::kAllAnswerBytesMax / 2,
+                                     static_cast<uint64_t>(budget.state) / 4 / DeduplicationTable::memory_for(1));
+}
+
+bool LockBatcher::has_room_for(const RequestTag& tag) {
   if (!tag.numbered() || tag.number <= tag.answered_below) return true;
-  size_t room = version >= kDeliveryVersion ? kUnconfirmedBytesMax : kUnconfirmedOldBytesMax;
-  if (is_crowded_ || logged_.bytes() + unlogged_.bytes() >= DeduplicationTable::kAllAnswerBytesMax / 2)
-    room = kUnconfirmedCrowdedBytesMax;
+  const bool is_crowded = is_crowded_ || logged_.bytes() + unlogged_.bytes() >= crowded_from_;
+  const size_t room = is_crowded ? kUnconfirmedCrowdedBytesMax : room_;
   const auto kept_from = [&](uint64_t first) {
     return logged_.bytes_of(tag.sender, first) + unlogged_.bytes_of(tag.sender, first);
   };

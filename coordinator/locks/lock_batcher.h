@@ -12,6 +12,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/settings/memory_budget.h"
 #include "coordinator/locks/lock_runner.h"
 
 namespace chainring::coordinator {
@@ -38,8 +39,6 @@ class LockBatcher {
   // The room for the unconfirmed answers to one sender, as DeduplicationTable::bytes_of() counts them. Two answers may
   // exceed it: the one that fills it, and that of the sender's oldest write.
   static constexpr size_t kUnconfirmedBytesMax = size_t{2} << 20;
-  // The same before kDeliveryVersion, when the replicated table still drops answers by itself.
-  static constexpr size_t kUnconfirmedOldBytesMax = DeduplicationTable::kAnswerBytesMax / 8 * 3;
   // The same while the answers to all senders fill half of the table, which would drop some if it became full.
   static constexpr size_t kUnconfirmedCrowdedBytesMax =
       DeduplicationTable::kAllAnswerBytesMax / 4 / DeduplicationTable::kSendersMax;
@@ -57,16 +56,19 @@ class LockBatcher {
   [[nodiscard]] bool add_if_repeated(const LeaderRequest& request);
   // Whether the answer to a write that has not run yet could be kept until its sender confirms it [run-once]. There is
   // always room for a sender's oldest write, because the sender can confirm nothing until that one is answered.
-  [[nodiscard]] bool has_room_for(const RequestTag& tag, WireVersion version);
-  // While the disks have little room for answers, each sender has that of a crowded table [growth-refused].
+  [[nodiscard]] bool has_room_for(const RequestTag& tag);
+  // While the coordinators have little room for answers, each sender has that of a crowded table [growth-refused].
   void set_crowded(bool is_crowded) { is_crowded_ = is_crowded; }
+  // Lowers the limits on entries and on answers to what the budget has for them [state-fits].
+  void set_budget(const MemoryBudget& budget);
+  [[nodiscard]] size_t room() const { return room_; }  // for one sender, unless the table is crowded
   // A result that ends in a conflict or in a line adds only its effect.
   void add(const LeaderRequest& request, LockResult result);
   void add(PendingAnswer answer);
 
   [[nodiscard]] bool empty() const { return answers_.empty(); }
   [[nodiscard]] protocol::ReplyStatus last_status() const { return answers_.back().status; }  // REQUIRES: !empty()
-  [[nodiscard]] bool is_full() const { return entry_bytes_ >= kEntryBytes; }
+  [[nodiscard]] bool is_full() const { return entry_bytes_ >= entry_bytes_max_; }
   // A full batch gets an entry even without changes, so that the unlogged answers to a sender always fit into one.
   [[nodiscard]] bool needs_entry() const { return has_changes_ || is_full(); }
   [[nodiscard]] size_t reply_bytes() const { return reply_bytes_; }
@@ -99,6 +101,9 @@ class LockBatcher {
   std::map<Incarnation, AnswerBytes> answer_bytes_;
   size_t entry_bytes_ = 0;
   size_t reply_bytes_ = 0;
+  size_t entry_bytes_max_ = kEntryBytes;
+  size_t room_ = kUnconfirmedBytesMax;
+  size_t crowded_from_ = DeduplicationTable::kAllAnswerBytesMax / 2;
   bool is_crowded_ = false;
   bool has_changes_ = false;
 };

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "base/settings/memory_budget.h"
 #include "coordinator/locks/disk_room.h"
 #include "coordinator/locks/leader_request.h"
 #include "coordinator/locks/lock_space.h"
@@ -35,8 +36,10 @@ class LockHost {
   [[nodiscard]] virtual const engine::Catalogue& scripts() const = 0;
   [[nodiscard]] virtual const ClusterVersion& version() const = 0;
   [[nodiscard]] virtual uint64_t lock_count_max() const = 0;
-  // Returns the error for a request that the coordinators' disks cannot hold, or the empty text [growth-refused].
+  // Returns the error for a request that the coordinators' disks or memory cannot hold, or the empty text
+  // [growth-refused, state-fits].
   [[nodiscard]] virtual std::string refuse_growth(const Growth&) const { return {}; }
+  [[nodiscard]] virtual const MemoryBudget& budget() const = 0;  // of this coordinator
   // How many coordinators beside the leader have an entry when it is committed.
   [[nodiscard]] virtual size_t replicas() const = 0;
 
@@ -128,6 +131,14 @@ struct LockContext {
     if (lasting_pins.empty()) return false;
     if (request.spec->id != protocol::CommandId::lock_info) return request.spec->id == protocol::CommandId::lock_list;
     return lasting_pins.contains(LockKey(request.db, request.command().args[2]));
+  }
+  // The memory for each kind of request or reply that waits here, or `most` if that is less [state-fits].
+  [[nodiscard]] size_t queue_bytes_max(size_t most = SIZE_MAX) const {
+    return std::min(most, static_cast<size_t>(host.budget().in_flight));
+  }
+  // The same for what one request may use while it runs.
+  [[nodiscard]] size_t work_bytes_max(size_t most) const {
+    return std::min(most, static_cast<size_t>(host.budget().transactions));
   }
   [[nodiscard]] Millis time() const { return clock.at(now.mono); }
   // Whether a transaction over several slots uses the lock.

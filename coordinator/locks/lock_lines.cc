@@ -27,6 +27,7 @@ void LockLines::add(LeaderRequest request) {
   by_id_.emplace(request.waiter, place);
   timeouts_.emplace(until, place);
   bytes_ += request.bytes();
+  memory_bytes_ += request.memory_bytes();
   waiters_.emplace(place, Waiter{std::move(request), *std::move(call), until});
 }
 
@@ -41,6 +42,7 @@ LeaderRequest LockLines::remove(Place place) {
   by_id_.erase(waiter.request.waiter);
   timeouts_.erase({waiter.until, place});
   bytes_ -= waiter.request.bytes();
+  memory_bytes_ -= waiter.request.memory_bytes();
   return std::move(waiter.request);
 }
 

@@ -35,7 +35,7 @@ class LockLines {
     for (const auto& [key, line] : lines_) locks.add(key.second, key.first, {line.places.size()});
   }
   [[nodiscard]] bool has_room(const LeaderRequest& request) const {
-    return count() < kWaitersMax && bytes_ + request.bytes() <= kBytesMax;
+    return count() < kWaitersMax && bytes_ + request.bytes() <= kBytesMax && memory_bytes_ < context_.queue_bytes_max();
   }
   // Whether a request that is in no line may be granted before those that are.
   [[nodiscard]] bool may_go_first(const LeaderRequest& request, const protocol::LockCall& call, LockTrial& trial) const;
@@ -92,6 +92,7 @@ class LockLines {
   std::set<LockKey> stalled_;  // lines that wait for a transaction over several slots
   uint64_t arrivals_ = 0;
   size_t bytes_ = 0;
+  size_t memory_bytes_ = 0;
 };
 
 }  // namespace chainring::coordinator

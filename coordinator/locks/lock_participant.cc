@@ -290,7 +290,8 @@ void LockParticipant::fill(LockBatch& batch) {
 
 bool LockParticipant::resize(Attempt& attempt, size_t bytes) {
   if (bytes > kAttemptBytesMax) return end(attempt, Verdict::refused, lock_transaction_too_long());
-  if (bytes_ - attempt.bytes + bytes > kBytesMax) return end(attempt, Verdict::busy);
+  const size_t room = std::max(context_.queue_bytes_max(kBytesMax), kAttemptBytesMax);
+  if (bytes_ - attempt.bytes + bytes > room) return end(attempt, Verdict::busy);
   bytes_ += bytes;
   bytes_ -= std::exchange(attempt.bytes, bytes);
   return true;

@@ -11,7 +11,7 @@ size_t tracked_bytes(const LockKey& lock) {
 }  // namespace
 
 void LockReaders::note_read(const LeaderRequest& request) {
-  while (bytes_ > kBytesMax) note_change(LockKey(by_deadline_.rbegin()->second));
+  while (bytes_ > context_.queue_bytes_max(kBytesMax)) note_change(LockKey(by_deadline_.rbegin()->second));
   for (const std::string_view name : request.command().keys()) {
     const auto [at, is_new] = locks_.try_emplace(LockKey(request.db, name));
     at->second.links.insert(request.origin.link);

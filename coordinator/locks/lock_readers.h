@@ -2,7 +2,7 @@
 // [locks-tracked]. Reads and changes are noted in the order in which the leader runs them.
 //
 // Volatile. Thread-safety: none; one owner. The context is not owned and outlives it. Limits: when the locks take more
-// than kBytesMax, some are reported as if they had changed.
+// than kBytesMax or the budget allows, some are reported as if they had changed.
 #pragma once
 
 #include <map>

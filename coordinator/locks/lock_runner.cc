@@ -81,7 +81,8 @@ std::string LockRunner::run_command(const LeaderRequest& request, bool is_next) 
   if (id == CommandId::lock_info) return info(command);
   if (id == CommandId::watch) return watch(command);
   if (id == CommandId::lock_flush) return {};
-  const size_t bytes_max = command.writes() ? kLockTransactionReplyBytesMax : kLockReplyBytesMax;
+  const size_t bytes_max =
+      command.writes() ? kLockTransactionReplyBytesMax : context_.work_bytes_max(2 * kLockReplyBytesMax) / 2;
   std::string reply = run_in_engine(command, bytes_max, request.of_router);
   if (reply.size() > bytes_max) throw Stop{Stop::Why::refused, std::string(protocol::errors::kReplyTooLong)};
   return reply;

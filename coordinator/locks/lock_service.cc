@@ -101,11 +101,13 @@ void LockService::submit(LeaderRequest request) {
     return;
   }
   if (request.origin.waits) forget_waiter(request.waiter);  // it may have been asked for on another link
-  if (queue_.size() == kRequestsMax || queue_bytes_ + request.bytes() > kRequestBytesMax) {
+  if (queue_.size() == kRequestsMax || queue_bytes_ + request.bytes() > kRequestBytesMax ||
+      (has_receiver && queue_memory_bytes_ >= context_.queue_bytes_max())) {
     if (has_receiver) host.answer(request.origin, ReplyStatus::bounced, {});
     return;
   }
   queue_bytes_ += request.bytes();
+  queue_memory_bytes_ += request.memory_bytes();
   queue_.push_back({std::move(request), std::move(key_hashes)});
   if (const LeaderRequest& queued = queue_.back().request; queued.origin.waits) {
     queued_waiters_.emplace(queued.waiter, std::prev(queue_.end()));
@@ -118,6 +120,7 @@ LockService::Queue::iterator LockService::turn_away(Queue::iterator at, std::opt
   if (status && request.gives_back == 0) context_.host.answer(request.origin, *status, {});
   if (request.origin.waits) queued_waiters_.erase(request.waiter);
   queue_bytes_ -= request.bytes();
+  queue_memory_bytes_ -= request.memory_bytes();
   return queue_.erase(at);
 }
 
@@ -188,7 +191,7 @@ Micros LockService::next_tick() const {
 
 // A transaction holds keys at the nodes, so its entries wait for nobody.
 Micros LockService::next_batch() const {
-  if (context_.in_flight != 0 || held_reply_bytes_ >= kHeldReplyBytesMax) return kNever;
+  if (context_.in_flight != 0 || held_reply_bytes_ >= context_.queue_bytes_max(kHeldReplyBytesMax)) return kNever;
   if (participant_.has_entries()) return context_.now.mono;
   const Micros due = context_.has_news ? context_.now.mono : std::min(lines_.next_tick(), next_time_entry());
   return std::max(due, gathering_.ends_at());
@@ -196,7 +199,7 @@ Micros LockService::next_batch() const {
 
 bool LockService::has_room() const {
   return context_.looks.left > 0 && !batcher_.is_full() &&
-         held_reply_bytes_ + batcher_.reply_bytes() < kHeldReplyBytesMax;
+         held_reply_bytes_ + batcher_.reply_bytes() < context_.queue_bytes_max(kHeldReplyBytesMax);
 }
 
 void LockService::end_turn() {
@@ -229,7 +232,9 @@ void LockService::run_batch() {
   context_.has_news = false;
   context_.wanted.clear();
   Pass pass(context_, lines_);
-  batcher_.set_crowded(!context_.host.refuse_growth({.state_bytes = LockBatcher::kUnconfirmedBytesMax}).empty());
+  batcher_.set_budget(context_.host.budget());
+  const Growth answers{.state_bytes = batcher_.room(), .memory_bytes = DeduplicationTable::memory_for(batcher_.room())};
+  batcher_.set_crowded(!context_.host.refuse_growth(answers).empty());
   lines_.begin_batch();
   serve_lines(pass);
   auto at = queue_.begin();
@@ -276,7 +281,7 @@ bool LockService::sends_back(LeaderRequest& request) {
     return true;
   }
   if (request.gives_back == 0 && context_.host.stops_revoked(request)) return true;
-  if (batcher_.has_room_for(request.tag, context_.host.version().current())) return false;
+  if (batcher_.has_room_for(request.tag)) return false;
   context_.host.answer(request.origin, ReplyStatus::bounced, {});
   return true;
 }

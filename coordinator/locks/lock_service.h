@@ -152,6 +152,7 @@ class LockService {
   LockReaders readers_{context_};
   Queue queue_;
   size_t queue_bytes_ = 0;
+  size_t queue_memory_bytes_ = 0;
   std::map<WaiterId, Queue::iterator> queued_waiters_;
   std::vector<PendingAnswer> proposed_;  // of the entry in flight
   std::vector<LockKey> unpinned_;        // by that entry

@@ -87,6 +87,14 @@ class LockSpace {
   [[nodiscard]] uint64_t count() const { return locks_->size(); }
   [[nodiscard]] uint64_t count_without_ttl() const;
   [[nodiscard]] uint64_t bytes() const { return bytes_; }  // that count against kLockBytesMax
+  // The memory of so many locks and bytes() outside the database: in the table, and in one snapshot [state-fits].
+  [[nodiscard]] static constexpr uint64_t memory_for(uint64_t locks, uint64_t bytes) {
+    return locks * (sizeof(Lock) + kAddressBytesMax) + bytes + bytes / 2;
+  }
+  // It includes what a trial has written into the database.
+  [[nodiscard]] uint64_t memory_bytes() const {
+    return database_->memory_bytes() + pinned_values_->memory_bytes() + memory_for(count(), bytes_ + 2 * part_bytes_);
+  }
   [[nodiscard]] uint64_t last_token() const { return token_; }
   [[nodiscard]] uint64_t token_generation() const { return token_ >> kTokenGenerationShift; }
   [[nodiscard]] uint64_t last_place() const { return place_; }

@@ -71,7 +71,7 @@ engine::ExecContext LockTrial::context_for(uint8_t db, size_t reply_bytes_max) {
   context.pacer = this;
   context.scratch = &scratch_;
   context.scripts = this;
-  context.script_bytes_max = kScriptBytesMax;
+  context.script_bytes_max = context_.work_bytes_max(kScriptBytesMax);
   context.protects = false;
   context.joins_slots = true;
   return context;
@@ -353,8 +353,8 @@ LockTrial::Kept LockTrial::keep() {
     return context_.names.is_leaving(name) && before_unit(db, name).exists;
   });
   int64_t more = 0, more_bytes = 0;
-  Growth on_disk;
-  for (const LockChanges::OfSlot& of_slot : kept.effect.ops) on_disk.entry_bytes += of_slot.ops.size();
+  Growth asked;
+  for (const LockChanges::OfSlot& of_slot : kept.effect.ops) asked.entry_bytes += of_slot.ops.size();
   for (auto& [key, lock] : changes) {
     const Changed before = before_unit(key.first, key.second);
     measure(key, lock, kept.effect);
@@ -364,14 +364,16 @@ LockTrial::Kept LockTrial::keep() {
     if (lock.bytes > kLockElementsBytesMax && lock.bytes > before.bytes) {
       throw Stop{Why::refused, lock_value_too_long(kLockElementsBytesMax)};
     }
-    if (before.exists && !(grant && grant->is_new)) on_disk.may_serve_holder = true;
+    if (before.exists && !(grant && grant->is_new)) asked.may_serve_holder = true;
+    if (before.exists && !lock.exists) asked.gives_up = true;
     more += int64_t{lock.exists} - int64_t{before.exists};
     more_bytes += static_cast<int64_t>(lock.bytes) - static_cast<int64_t>(before.bytes);
   }
   std::string refusal =
       space_.refuse_more(growth(more, added_), growth(more_bytes, added_bytes_), context_.host.lock_count_max());
-  on_disk.state_bytes = growth(more_bytes, added_bytes_) + growth(more, added_) * kAddressBytesMax;
-  if (refusal.empty()) refusal = context_.host.refuse_growth(on_disk);
+  asked.state_bytes = growth(more_bytes, added_bytes_) + growth(more, added_) * kAddressBytesMax;
+  asked.memory_bytes = LockSpace::memory_for(growth(more, added_), growth(more_bytes, added_bytes_));
+  if (refusal.empty()) refusal = context_.host.refuse_growth(asked);
   if (!refusal.empty()) throw Stop{Why::refused, std::move(refusal)};
   added_ += more;
   added_bytes_ += more_bytes;

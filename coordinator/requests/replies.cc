@@ -9,6 +9,30 @@ namespace chainring::coordinator {
 constexpr Micros kSilentHeartbeats = 3;
 constexpr std::string_view kTooBusy = "TRYAGAIN the coordinators are overloaded; the command was not executed";
 
+std::string Replies::refuse_growth(const Growth& growth) const {
+  const MemoryLimit limit = group_.least_memory();
+  if (!memory_.admits(state_.memory_bytes(limit.bytes), limit.bytes, growth)) return full_memory_error(limit);
+  return group_.refuse_growth(state_.snapshot_bytes(), growth);
+}
+
+// A follower's state may still be catching up, so each term begins anew.
+void Replies::follow_memory() {
+  const uint64_t limit = group_.least_memory().bytes;
+  if (group_.leading()) return memory_.follow(state_.memory_bytes(limit), limit);
+  memory_ = {};
+}
+
+bool Replies::must_wait_for_log(size_t entry_bytes) const {
+  constexpr size_t kSmallEntryBytes = size_t{8} << 10;
+  return entry_bytes > kSmallEntryBytes && group_.replica().is_log_full();
+}
+
+Result<uint64_t> Replies::propose(LockBatch batch) {
+  std::string entry = encode_entry(LockBatchEntry{std::move(batch)}, version().current());
+  if (must_wait_for_log(entry.size())) return Status(ErrorCode::resource_exhausted, "the log is full");
+  return group_.replica().propose(std::move(entry));
+}
+
 std::string Replies::not_leader_error() const {
   const std::string leader = host_and_port(group_.leader_address());
   if (leader.empty() && group_.replica().founded() && group_.role() != GroupRole::voter)

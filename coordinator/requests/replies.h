@@ -6,6 +6,7 @@
 
 #include "coordinator/group/peers.h"
 #include "coordinator/locks/lock_service.h"
+#include "coordinator/locks/memory_room.h"
 #include "coordinator/state/state.h"
 #include "session/clients.h"
 
@@ -23,15 +24,15 @@ class Replies final : public LockHost {
   void error(const Origin& origin, std::string_view text) { done(origin, protocol::error_reply(text)); }
   void outcome_unknown(const Origin& origin) override { error(origin, protocol::errors::kOutcomeUnknown); }
   [[nodiscard]] bool stops_revoked(LeaderRequest& request) override;
-  [[nodiscard]] std::string refuse_growth(const Growth& growth) const override {
-    return group_.refuse_growth(state_.snapshot_bytes(), growth);
-  }
+  [[nodiscard]] std::string refuse_growth(const Growth& growth) const override;
+  [[nodiscard]] const MemoryBudget& budget() const override { return env_.settings.memory_budget(); }
+  void follow_memory();  // in each turn
+  // Whether an entry of this size has to wait until a snapshot has shortened the log [state-fits].
+  [[nodiscard]] bool must_wait_for_log(size_t entry_bytes) const;
 
  private:
   // The rest of LockHost.
-  [[nodiscard]] Result<uint64_t> propose(LockBatch batch) override {
-    return group_.replica().propose(encode_entry(LockBatchEntry{std::move(batch)}, version().current()));
-  }
+  [[nodiscard]] Result<uint64_t> propose(LockBatch batch) override;
   [[nodiscard]] const ClusterVersion& version() const override { return env_.version(); }
   [[nodiscard]] const engine::Catalogue& scripts() const override { return state_.scripts().catalogue(); }
   [[nodiscard]] uint64_t lock_count_max() const override { return ring_.settings().lock_count_max; }
@@ -54,6 +55,7 @@ class Replies final : public LockHost {
   const RaftGroup& group_;
   Peers& peers_;
   session::Clients& clients_;
+  MemoryRoom memory_;
 };
 
 }  // namespace chainring::coordinator

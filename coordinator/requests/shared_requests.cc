@@ -64,20 +64,21 @@ std::string exported_scripts(const LeaderRequest& request, const ScriptSpace& sp
 }
 
 // A client may have to load the script with which it releases its lock.
-Growth growth_of(const ScriptsEntry& entry) {
-  const uint64_t bytes = entry.contents.size();
-  return {entry.verb == ScriptsVerb::delete_library ? 0 : bytes, bytes, entry.verb == ScriptsVerb::load_script};
+Growth growth_of(const ScriptsEntry& entry, const State& state) {
+  const uint64_t bytes = entry.contents.size(), memory = state.scripts().memory_for(entry);
+  return {memory == 0 ? 0 : bytes, bytes, entry.verb == ScriptsVerb::load_script, memory};
 }
 
 // A right can still be revoked when new locks are refused.
-Growth growth_of(const UsersEntry& entry) {
+Growth growth_of(const UsersEntry& entry, const State& state) {
   uint64_t bytes = 0;
   for (const std::string& line : entry.lines) bytes += line.size();
-  return {bytes, bytes, entry.revokes};
+  const uint64_t memory = state.users().memory_for(entry);
+  return {memory == 0 ? 0 : bytes, bytes, entry.revokes, memory, entry.revokes};
 }
 
 // The other entries change only a few bytes of the state.
-Growth growth_of(const auto&) { return {}; }
+Growth growth_of(const auto&, const State&) { return {}; }
 
 }  // namespace
 
@@ -102,7 +103,10 @@ const protocol::RunningFunction* SharedRequests::longest_function() const {
 // Returns the entry's index, or 0 if the request has been answered instead.
 template <class Entry>
 raft::Index SharedRequests::propose(LeaderRequest request, Result<Entry> entry) {
-  if (std::string refusal = entry.ok() ? replies_.refuse_growth(growth_of(*entry)) : ""; !refusal.empty()) {
+  Growth growth = entry.ok() ? growth_of(*entry, state_) : Growth();
+  const Pending pending{request.memory_bytes() + 2 * growth.entry_bytes, growth.memory_bytes};
+  if (growth.memory_bytes != 0) growth.memory_bytes += pending_.growth_bytes;
+  if (std::string refusal = entry.ok() ? replies_.refuse_growth(growth) : ""; !refusal.empty()) {
     entry = Status(ErrorCode::resource_exhausted, std::move(refusal));
   }
   if (!entry.ok()) {
@@ -115,9 +119,13 @@ raft::Index SharedRequests::propose(LeaderRequest request, Result<Entry> entry) 
     return 0;
   }
   entry->tag = request.tag;
-  const auto index = group_.propose(*entry);
+  const bool waits = pending_.request_bytes >= static_cast<uint64_t>(replies_.budget().in_flight) ||
+                     replies_.must_wait_for_log(growth.entry_bytes);
+  const auto index = waits ? std::nullopt : group_.propose(*entry);
   if (index) {
-    proposed_.emplace(*index, std::move(request));
+    pending_.request_bytes += pending.request_bytes;
+    pending_.growth_bytes += pending.growth_bytes;
+    proposed_.emplace(*index, Proposed{std::move(request), pending});
   } else {
     replies_.answer(request.origin, ReplyStatus::bounced, {});
   }
@@ -196,7 +204,11 @@ void SharedRequests::applied(raft::Index index, const RequestOutcome& outcome) {
   }
   const bool has_new_library = before.library_count != sent_scripts_.library_count;
   if (std::exchange(sent_revision_, revision) != revision || has_new_library) broadcast();
-  if (const auto waiting = proposed_.extract(index); !waiting.empty()) answer(waiting.mapped(), outcome);
+  const auto waiting = proposed_.extract(index);
+  if (waiting.empty()) return;
+  pending_.request_bytes -= waiting.mapped().pending.request_bytes;
+  pending_.growth_bytes -= waiting.mapped().pending.growth_bytes;
+  answer(waiting.mapped().request, outcome);
 }
 
 // A process may still go by what has changed. So the answer waits until all have said that they know.
@@ -337,7 +349,9 @@ Micros SharedRequests::next_tick() const { return has_user_change_due() ? env_.n
 void SharedRequests::abort_requests() {
   for (const LeaderRequest& one : std::exchange(user_changes_, {}))
     replies_.answer(one.origin, ReplyStatus::not_leader, {});
-  for (const auto& [index, one] : std::exchange(proposed_, {})) replies_.answer(one.origin, ReplyStatus::unsettled, {});
+  for (const auto& [index, one] : std::exchange(proposed_, {}))
+    replies_.answer(one.request.origin, ReplyStatus::unsettled, {});
+  pending_ = {};
   propagation_.abort_requests();
 }
 

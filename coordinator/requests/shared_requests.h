@@ -57,6 +57,16 @@ class SharedRequests {
   void agree_on_eviction(std::string_view reported);
 
  private:
+  // The memory of requests whose entries are not applied yet, and what they will add to the state [state-fits].
+  struct Pending {
+    uint64_t request_bytes = 0;
+    uint64_t growth_bytes = 0;
+  };
+  struct Proposed {
+    LeaderRequest request;
+    Pending pending;
+  };
+
   template <class Entry>
   raft::Index propose(LeaderRequest request, Result<Entry> entry);
   void answer(const LeaderRequest& request, const RequestOutcome& outcome);
@@ -74,7 +84,8 @@ class SharedRequests {
   UserFeed& user_feed_;
   Propagation propagation_;
   std::deque<LeaderRequest> user_changes_;  // they wait, because each is worked out from the result of the one before
-  std::map<raft::Index, LeaderRequest> proposed_;
+  std::map<raft::Index, Proposed> proposed_;
+  Pending pending_;  // of all these
   uint64_t sent_revision_ = state_.shared_revision();
   protocol::ScriptsVersion sent_scripts_ = state_.scripts().version();
   ScriptFeed script_feed_;

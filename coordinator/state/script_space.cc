@@ -1,5 +1,6 @@
 #include "coordinator/state/script_space.h"
 
+#include <algorithm>
 #include <optional>
 #include <tuple>
 #include <utility>
@@ -206,6 +207,25 @@ Status ScriptSpace::restore(const ScriptsEntry& entry) {
   if (entry.flush || entry.replace) ++revision_;
   catalogue_ = std::move(restored);
   return {};
+}
+
+uint64_t ScriptSpace::memory_for(const ScriptsEntry& entry) const {
+  using engine::Catalogue;
+  size_t added = 0, freed = 0;
+  const auto add = [&](const engine::FunctionLibrary& library) {
+    added += Catalogue::memory_of(library);
+    const auto old = catalogue_.libraries().find(library.name);
+    if (old != catalogue_.libraries().end()) freed += Catalogue::memory_of(*old->second);
+  };
+  if (entry.verb == ScriptsVerb::load_script) {
+    if (catalogue_.find_script(engine::sha1_hex(entry.contents)) == nullptr)
+      added = Catalogue::memory_of(entry.contents);
+  } else if (entry.verb == ScriptsVerb::load_library) {
+    if (const auto library = decode<engine::FunctionLibrary>(entry.contents)) add(*library);
+  } else if (entry.verb == ScriptsVerb::restore_libraries) {
+    if (const auto list = decode<LibraryList>(entry.contents)) std::ranges::for_each(list->libraries, add);
+  }
+  return kCopies * (added - std::min(added, freed));
 }
 
 std::string ScriptSpace::apply(const ScriptsEntry& entry) {

@@ -48,12 +48,20 @@ class ScriptSpace {
   [[nodiscard]] uint64_t revision() const { return revision_; }
   [[nodiscard]] uint64_t flushes() const { return catalogue_.script_flushes(); }
   [[nodiscard]] size_t bytes() const { return catalogue_.bytes(); }
+  // With all copies on a host [state-fits].
+  [[nodiscard]] uint64_t memory_bytes() const { return kCopies * catalogue_.memory_bytes(); }
+  // What the entry would add to memory_bytes(). It is 0 if the entry loads nothing new.
+  [[nodiscard]] uint64_t memory_for(const ScriptsEntry& entry) const;
   [[nodiscard]] const engine::Catalogue& catalogue() const { return catalogue_; }
 
   void write(ByteWriter& writer) const;
   [[nodiscard]] bool read(ByteReader& reader);  // false when the bytes are malformed
 
  private:
+  // Here, twice in a snapshot that is begun, in the feed to the nodes, in a node's catalogue, and in what a node keeps
+  // for a recovery.
+  static constexpr uint64_t kCopies = 6;
+
   [[nodiscard]] Status load(const engine::FunctionLibrary& library, bool replace);
   [[nodiscard]] Status restore(const ScriptsEntry& entry);
 

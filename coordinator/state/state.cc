@@ -424,6 +424,7 @@ Status State::restore(std::string_view snapshot) {
   if (format < kFormatWithoutScripts || format > kSnapshotFormat || !can_read(version)) {
     return corrupt_snapshot(concat("is of format ", format, " and command set ", version, "; start a newer program"));
   }
+  *this = State(newest_version_);  // two states would not fit into the memory [state-fits]
   State restored(newest_version_);
   restored.wire_version_ = version;
   reader(restored.digest_, restored.mark_, restored.ring_);

@@ -109,6 +109,14 @@ class State {
   [[nodiscard]] uint64_t snapshot_bytes() const {
     return locks_.snapshot_bytes() + answers_.snapshot_bytes() + scripts_.bytes() + users_.bytes();
   }
+  // About the memory that they take on a host, with the copies in a snapshot and at a node and a router [state-fits].
+  // It is not replicated: it may differ between coordinators. Answers count for half of the `limit` at most, because no
+  // client can remove those of a router that is gone.
+  [[nodiscard]] uint64_t memory_bytes(uint64_t limit = UINT64_MAX) const {
+    return locks_.memory_bytes() + std::min(answers_.memory_bytes(), limit / 2) + scripts_.memory_bytes() +
+           users_.memory_bytes();
+  }
+  // After an error the state is unreliable, and the process must end.
   [[nodiscard]] Status restore(std::string_view snapshot);
 
  private:

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "coordinator/state/ring_state.h"
+#include "protocol/users/selector.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -22,6 +23,15 @@ bool is_switched_off(std::string_view line) {
   return line.substr(line.find(' ') + 1 + name_in_line(line).size()).starts_with(" off");
 }
 
+// Each pattern and each selector is compiled into an object of its own.
+uint64_t memory_of(std::string_view line) {
+  constexpr uint64_t kRoles = 3, kTextCopies = 4, kBytesPerRule = 32, kBytesPerPattern = 256;
+  const auto count = [&](char c) { return static_cast<uint64_t>(std::ranges::count(line, c)); };
+  const uint64_t text = line.size() - (is_switched_off(line) ? 1 : 0);
+  return kRoles * (sizeof(User) + kTextCopies * text + count(' ') * kBytesPerRule +
+                   (count('~') + count('&')) * kBytesPerPattern + (1 + count('(')) * sizeof(protocol::Selector));
+}
+
 }  // namespace
 
 bool UserBook::are_all_off() const { return has(kDefaultUser) && std::ranges::all_of(list_.lines, is_switched_off); }
@@ -36,7 +46,7 @@ uint64_t UserBook::revision(uint64_t generation) const {
 }
 
 void UserBook::apply(const UsersEntry& entry, uint64_t generation) {
-  bytes_.reset();
+  sizes_.reset();
   if (!entry.changes_users()) return;
   ++changes_;
   list_.revision = revision(generation) + 1;
@@ -55,7 +65,7 @@ void UserBook::apply(const UsersEntry& entry, uint64_t generation) {
 }
 
 void UserBook::recover(const std::vector<std::string>& lines, uint64_t generation) {
-  bytes_.reset();
+  sizes_.reset();
   apply({.lines = lines}, generation);
   list_.revoked_at = list_.revision = (generation << kGenerationShift) + 1;
 }
@@ -157,11 +167,27 @@ Status UserBook::check_limits(const UsersEntry& entry) const {
   return refused_change(concat("the rules of all users may have at most ", protocol::kUserBytesMax, " bytes"));
 }
 
-uint64_t UserBook::bytes() const {
-  if (bytes_) return *bytes_;
-  uint64_t sum = 0;
-  for (const std::string& line : list_.lines) sum += line.size();
-  return bytes_.emplace(sum);
+const UserBook::Sizes& UserBook::sizes() const {
+  if (sizes_) return *sizes_;
+  Sizes sum;
+  for (const std::string& line : list_.lines) {
+    sum.bytes += line.size();
+    sum.memory_bytes += memory_of(line);
+  }
+  return sizes_.emplace(sum);
+}
+
+uint64_t UserBook::memory_for(const UsersEntry& entry) const {
+  uint64_t added = 0, freed = 0;
+  const auto drop = [&](std::string_view name) {
+    if (const std::string* const old = line_of(name)) freed += memory_of(*old);
+  };
+  std::ranges::for_each(entry.deleted, drop);
+  for (const std::string& line : entry.lines) {
+    added += memory_of(line);
+    drop(name_in_line(line));
+  }
+  return added - std::min(added, freed);
 }
 
 }  // namespace chainring::coordinator

@@ -39,14 +39,24 @@ class UserBook {
     return {revision(generation), list_.revoked_at, list_.lines};
   }
 
-  [[nodiscard]] uint64_t bytes() const;  // of all lines
+  [[nodiscard]] uint64_t bytes() const { return sizes().bytes; }  // of all lines
+  // With the compiled copies at a coordinator, a node and a router [state-fits].
+  [[nodiscard]] uint64_t memory_bytes() const { return sizes().memory_bytes; }
+  // What the entry would add to memory_bytes(). Switching a user off adds nothing.
+  [[nodiscard]] uint64_t memory_for(const UsersEntry& entry) const;
 
   void fields(auto& a) {
     a(changes_, list_);
-    bytes_.reset();
+    sizes_.reset();
   }
 
  private:
+  struct Sizes {
+    uint64_t bytes = 0;
+    uint64_t memory_bytes = 0;
+  };
+
+  [[nodiscard]] const Sizes& sizes() const;
   [[nodiscard]] const std::string* line_of(std::string_view name) const;  // nullptr: there is none
   [[nodiscard]] Result<UsersEntry> plan_set(std::span<const std::string_view> args,
                                             protocol::NewChannels channels) const;
@@ -57,7 +67,7 @@ class UserBook {
 
   uint64_t changes_ = 0;
   protocol::UserList list_;
-  mutable std::optional<uint64_t> bytes_;  // cached, because every iteration of the event loop asks
+  mutable std::optional<Sizes> sizes_;  // cached, because every iteration of the event loop asks
 };
 
 }  // namespace chainring::coordinator

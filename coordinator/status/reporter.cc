@@ -217,6 +217,8 @@ void Reporter::add_health(StatusFacts& facts) const {
     if (took >= slow_from) facts.slow_disks[concat(peer::role_name(who.role), ' ', who.id)] = took;
   };
   facts.full_disks = group_.full_disks();
+  facts.least_memory = group_.least_memory();
+  facts.state_memory = state_.memory_bytes(facts.least_memory.bytes);
   add_disk(group_.self(), group_.sync_time());
   for (const auto& [conn, peer] : peers_.all()) add_disk(peer.who, peer.sync_time);
   for (const protocol::TableRange& range : ring_.ranges()) {

@@ -101,6 +101,14 @@ void add_sickness(const RingState& ring, const StatusFacts& facts, Findings& fou
               concat("the disk of coordinator ", name, " is full, so new locks may be refused"),
               "free some space on the disk of its directory");
   }
+  if (const MemoryLimit& limit = facts.least_memory; is_nearly_full(facts.state_memory, limit.bytes)) {
+    found.add(Problem::coordinator_memory_low,
+              concat("locks, scripts and users take ", facts.state_memory * 100 / limit.bytes, " % of the ",
+                     bytes_text(static_cast<int64_t>(limit.bytes)), " that coordinator ", limit.coordinator,
+                     " has for them; at 100 %, new ones are refused"),
+              "release locks, use SCRIPT FLUSH, or give the coordinators more memory: raise coordinator-share under "
+              "`host` or `up`, or else their memory limit");
+  }
   for (const auto& [name, took] : facts.slow_disks) {
     found.add(Problem::disk_slow,
               concat("the disk of ", name, " has taken ", took / kMicrosPerMilli, " ms for its last sync"),

@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "base/world/transport.h"
 #include "coordinator/health/sick_hosts.h"
+#include "coordinator/locks/memory_room.h"
 #include "coordinator/report/reports.h"
 #include "coordinator/ring/change_meter.h"
 #include "coordinator/ring/mover.h"
@@ -91,8 +92,10 @@ struct StatusFacts {
   std::optional<UpgradeReport> upgrade;
   std::set<MemberId> ready;
   SickHosts::Faults faults;
-  std::set<std::string> cut_off_routers;     // their names
-  std::vector<std::string> full_disks;       // the names of coordinators
+  std::set<std::string> cut_off_routers;  // their names
+  std::vector<std::string> full_disks;    // the names of coordinators
+  uint64_t state_memory = 0;              // State::memory_bytes()
+  MemoryLimit least_memory;
   std::map<std::string, Micros> slow_disks;  // how long syncs take, by role and name, as in "node n1"
   uint32_t kept_slots = 0;                   // that stand still, and of which a running node has an older copy
   std::map<std::string, protocol::NodeLoad> overloaded_nodes;  // by name, like the next one

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view kCatalogueFull =
     "ERR the cache of scripts and functions is full; use SCRIPT FLUSH or FUNCTION DELETE";
+constexpr size_t kBytesPerName = 192;  // its place in a map, and the object that it names
 
 }  // namespace
 
@@ -32,11 +33,21 @@ std::string_view script_flag_name(uint8_t flag) {
   }
 }
 
+size_t Catalogue::memory_of(std::string_view script) { return kBytesPerName + script.size(); }
+
+size_t Catalogue::memory_of(const FunctionLibrary& library) {
+  size_t bytes = kBytesPerName + library.code.size();
+  for (const LibraryFunction& function : library.functions)
+    bytes += kBytesPerName + 2 * function.name.size() + (function.description ? function.description->size() : 0);
+  return bytes;
+}
+
 Status Catalogue::add_script(std::string_view text) {
   std::string sha1 = sha1_hex(text);
   if (scripts_.contains(sha1)) return {};
   if (bytes_ + text.size() > kBytesMax) return {ErrorCode::resource_exhausted, std::string(kCatalogueFull)};
   bytes_ += text.size();
+  memory_bytes_ += memory_of(text);
   scripts_.emplace(std::move(sha1), std::make_shared<const std::string>(text));
   return {};
 }
@@ -47,7 +58,10 @@ std::shared_ptr<const std::string> Catalogue::find_script(std::string_view sha1)
 }
 
 void Catalogue::clear_scripts() {
-  for (const auto& [sha1, text] : scripts_) bytes_ -= text->size();
+  for (const auto& [sha1, text] : scripts_) {
+    bytes_ -= text->size();
+    memory_bytes_ -= memory_of(*text);
+  }
   scripts_.clear();
   ++script_flushes_;
 }
@@ -85,6 +99,7 @@ Status Catalogue::add_library(FunctionLibrary library, bool replace) {
   }
   if (old != libraries_.end()) erase_library(old);
   bytes_ += library.code.size();
+  memory_bytes_ += memory_of(library);
   const auto added = std::make_shared<const FunctionLibrary>(std::move(library));
   for (const LibraryFunction& function : added->functions) by_function_.emplace(to_lower(function.name), added);
   libraries_.emplace(added->name, added);
@@ -93,6 +108,7 @@ Status Catalogue::add_library(FunctionLibrary library, bool replace) {
 
 void Catalogue::erase_library(Libraries::iterator at) {
   bytes_ -= at->second->code.size();
+  memory_bytes_ -= memory_of(*at->second);
   for (const LibraryFunction& function : at->second->functions) by_function_.erase(to_lower(function.name));
   libraries_.erase(at);
 }

@@ -75,6 +75,10 @@ class Catalogue {
   [[nodiscard]] const auto& scripts() const { return scripts_; }  // the texts by their SHA-1
   [[nodiscard]] size_t script_count() const { return scripts_.size(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
+  // About the memory of one script, of one library with what it has registered, and of the whole catalogue.
+  [[nodiscard]] static size_t memory_of(std::string_view script);
+  [[nodiscard]] static size_t memory_of(const FunctionLibrary& library);
+  [[nodiscard]] size_t memory_bytes() const { return memory_bytes_; }
 
   // The whole catalogue as bytes, the same for the same contents.
   void write(std::string& out) const;
@@ -88,6 +92,7 @@ class Catalogue {
   Libraries by_function_;  // names in lower case
   uint64_t script_flushes_ = 0;
   size_t bytes_ = 0;
+  size_t memory_bytes_ = 0;
 };
 
 }  // namespace chainring::engine

@@ -61,7 +61,7 @@ void run(Call& call, const ScriptRuntime::Found& script, size_t keys, bool read_
   const ScriptRuntime::Lease interpreter(runtime);
   Run running(call, *interpreter, script->sha1, flags, keys, call.args.subspan(kKeyCountArg + 1));
   running.execute(*script);
-  if (running.compiled()) runtime.remember(script);
+  if (running.compiled()) runtime.remember(script, call.context.script_bytes_max);
 }
 
 void eval_text(Call& call, bool read_only) {

@@ -46,11 +46,12 @@ ScriptRuntime::Found ScriptRuntime::by_sha1(std::string_view sha1, const Catalog
   return made.ok() ? *made : nullptr;
 }
 
-void ScriptRuntime::remember(const Found& script) {
+void ScriptRuntime::remember(const Found& script, size_t script_bytes_max) {
   if (script == last_) return;
   last_ = script;
   if (recent_.has(script->sha1)) return;
-  if (recent_.by_text.size() >= Generation::kScriptsMax || recent_.bytes >= Generation::kBytesMax) {
+  const size_t room = std::min(Generation::kBytesMax, script_bytes_max / 16);
+  if (recent_.by_text.size() >= Generation::kScriptsMax || recent_.bytes >= room) {
     older_ = std::move(recent_);
     recent_ = {};
   }

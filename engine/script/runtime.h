@@ -27,8 +27,8 @@ class ScriptRuntime {
   [[nodiscard]] Result<Found> by_text(std::string_view text);
   // A script that is loaded or was told lately; nullptr: NOSCRIPT.
   [[nodiscard]] Found by_sha1(std::string_view sha1, const Catalogue* loaded);
-  // EVALSHA finds the script from now on.
-  void remember(const Found& script);
+  // EVALSHA finds the script from now on. The remembered texts take about an eighth of `script_bytes_max` at most.
+  void remember(const Found& script, size_t script_bytes_max);
   [[nodiscard]] bool remembers(std::string_view sha1) const { return recent_.has(sha1) || older_.has(sha1); }
   // Forgets all when scripts were flushed since the last time.
   void follow(const Catalogue& loaded);

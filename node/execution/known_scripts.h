@@ -6,6 +6,7 @@
 // Pure. Thread-safety: none; one owner. Memory: Catalogue::kBytesMax, and the names that are asked for.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -28,6 +29,7 @@ class KnownScripts {
  public:
   static constexpr size_t kWantedMax = 1024;
   static constexpr size_t kNameBytesMax = 256;
+  static constexpr size_t kKeptBytesMin = size_t{8} << 20;
 
   [[nodiscard]] const engine::Catalogue& catalogue() const { return catalogue_; }
 
@@ -57,6 +59,13 @@ class KnownScripts {
   [[nodiscard]] bool is_wanted(const std::string& name) const { return wanted_.contains(name); }
   [[nodiscard]] std::vector<std::string> wanted() const { return {wanted_.begin(), wanted_.end()}; }
   [[nodiscard]] bool take_due() { return std::exchange(due_, false); }  // whether want() was called since last time
+
+  // Forgets all if they take more than `bytes`, and more than an application needs. Those in use are asked for again.
+  void shrink_to(size_t bytes) {
+    if (catalogue_.memory_bytes() <= std::max(bytes, kKeptBytesMin)) return;
+    catalogue_.clear_scripts();
+    catalogue_.clear_libraries();
+  }
 
   // What the leader says. `asked_at`: when the question was sent.
   void learn(const protocol::Scripts& said) {

@@ -464,11 +464,13 @@ struct Probe {
   Micros sync_time = 0;   // how long its disk has taken of late
   Micros asked_at = 0;    // the monotonic clock of the side that asks, which the answer repeats
   bool is_disk_full = false;
-  uint64_t state_bytes_max = UINT64_MAX;  // that its disk can hold [growth-refused]
+  uint64_t state_bytes_max = UINT64_MAX;   // that its disk can hold [growth-refused]
+  uint64_t state_memory_max = UINT64_MAX;  // MemoryBudget::state [state-fits]
   void fields(auto& a) {
     a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending, tls);
     a(is_blank, sync_time, asked_at);
     if (a.version() >= kDeliveryVersion) a(is_disk_full, state_bytes_max);
+    if (a.version() >= kGrowthVersion) a(state_memory_max);
   }
 };
 

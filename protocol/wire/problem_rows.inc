@@ -61,6 +61,9 @@ PROBLEM(kept_keys_crowd_cache, warning,
 PROBLEM(coordinator_disk_full, warning,
     "The disk of the named coordinator is full. It [goes on in the space that it "
     "owns](operations/persistence.md#full-disks-of-coordinators), but new locks may be refused.")
+PROBLEM(coordinator_memory_low, warning,
+    "Raft locks, scripts and users take 80 % or more of [the memory that the named coordinator has for "
+    "them](operations/sizing.md#memory-for-locks-scripts-and-users). At 100 %, new ones are refused.")
 PROBLEM(disk_without_room, warning,
     "A node's disk may be too full to save its data in a graceful shutdown. An append-only log needs room for four "
     "times the data.")

@@ -72,9 +72,10 @@ Status Reservation::collect(Micros now) {
 }
 
 // A larger state has a longer log, so that its snapshots take no greater share of the time.
-void Reservation::grow(uint64_t state_bytes, uint64_t log_bytes, Micros now) {
+void Reservation::grow(uint64_t state_bytes, uint64_t log_bytes, Micros now, uint64_t useful_log_bytes) {
   grow(snapshots_, state_bytes + state_bytes / 4 + unit_ / 4 * 3, now);
-  if (snapshots_.bytes > 0) grow(logs_, std::max({unit_, log_bytes, std::min(2 * state_bytes, kLogBytesMax)}), now);
+  const uint64_t for_state = std::min({2 * state_bytes, useful_log_bytes, kLogBytesMax});
+  if (snapshots_.bytes > 0) grow(logs_, std::max({unit_, log_bytes, for_state}), now);
 }
 
 void Reservation::grow(Pair& pair, uint64_t bytes, Micros now) const {

@@ -28,8 +28,9 @@ class Reservation {
   [[nodiscard]] Status measure();
   // Takes the results of finished jobs. A lack of space is no error.
   [[nodiscard]] Status collect(Micros now);
-  // Begins to make room for a state of this size to grow, and for a log of at least `log_bytes`.
-  void grow(uint64_t state_bytes, uint64_t log_bytes, Micros now);
+  // Begins to make room for a state of this size to grow, and for a log of at least `log_bytes`. A start reads
+  // a whole log file, so a large state alone does not make it longer than `useful_log_bytes`.
+  void grow(uint64_t state_bytes, uint64_t log_bytes, Micros now, uint64_t useful_log_bytes);
   [[nodiscard]] bool has_finished_job() const { return logs_.has_finished_job() || snapshots_.has_finished_job(); }
 
   // 0 until all four files exist.

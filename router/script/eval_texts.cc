@@ -1,5 +1,7 @@
 #include "router/script/eval_texts.h"
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "engine/script/library.h"
 #include "engine/script/sha1.h"
@@ -23,7 +25,8 @@ void EvalTexts::add(std::string_view text, MemberId member) {
   if (text.size() > kBytesMax / 16) return;
   auto at = by_text_.find(text);
   if (at == by_text_.end()) {
-    if (bytes_ + text.size() > kBytesMax || by_text_.size() >= kTextsMax) clear();
+    const size_t room = std::min(kBytesMax, static_cast<size_t>(settings_.memory_budget().clients) / 2);
+    if (bytes_ + text.size() > room || by_text_.size() >= kTextsMax) clear();
     auto script = by_sha1_.try_emplace(engine::sha1_hex(text)).first;
     script->second.text = text;
     bytes_ += text.size();

@@ -2,13 +2,15 @@
 // is sent with its text to a node that this router has not sent it to: what one Redis would know is known here, too
 // [shared-scripts].
 //
-// Thread-safety: none; the Links are not owned and outlive it. Memory: kBytesMax of texts.
+// Thread-safety: none; what the constructor takes is not owned and outlives it. Memory: kBytesMax of texts, or less in
+// a router with a small budget [state-fits].
 #pragma once
 
 #include <optional>
 #include <string>
 #include <unordered_map>
 
+#include "base/settings/settings.h"
 #include "protocol/wire/transaction.h"
 #include "router/route/links.h"
 
@@ -19,7 +21,7 @@ class EvalTexts {
   static constexpr size_t kBytesMax = size_t{16} << 20;
   static constexpr size_t kTextsMax = 4096;
 
-  explicit EvalTexts(const Links& links) : links_(links) {}
+  EvalTexts(const Links& links, const Settings& settings) : links_(links), settings_(settings) {}
 
   // The request's bytes, with the script's text when the place's head needs it. Lifetime: until the next call.
   [[nodiscard]] std::string_view with_text(const session::ClientRequest& request, Place place);
@@ -46,6 +48,7 @@ class EvalTexts {
                                                 std::optional<Place> place);
 
   const Links& links_;
+  const Settings& settings_;
   std::unordered_map<std::string, Script> by_sha1_;        // elements stay where they are
   std::unordered_map<std::string_view, Script*> by_text_;  // views of their texts
   size_t bytes_ = 0;

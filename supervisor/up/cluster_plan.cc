@@ -19,7 +19,9 @@ namespace {
 using server::kCoordinatorPortOffset;
 
 constexpr int kNodePortOffset = 21;  // for a node with the number 0
-constexpr int kStopSteps = 5;        // of stop-within
+// With so much memory, the fixed limits on locks and scripts apply before that of a coordinator's budget.
+constexpr int64_t kUsefulStateBytesMax = int64_t{4} << 30;
+constexpr int kStopSteps = 5;  // of stop-within
 
 // The other entries of cluster.toml, beside the nodes. They have the names of the options.
 struct ShapeField {
@@ -311,15 +313,25 @@ Status put_routers_inside(ClusterPlan& plan) {
   return {};
 }
 
-// Coordinators and `up` itself get what they need when idle, and the routers an eighth of the memory or more.
+// `up` itself gets what it needs when idle, and so do the coordinators, beside coordinator-share [state-fits]. The
+// routers get an eighth of the memory or more.
 int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& settings) {
-  const int64_t bytes = server::own_system_memory(settings).bytes;
-  const int64_t percent = bytes / 100 + 1;
+  const SystemMemory memory = server::own_system_memory(settings);
+  const int64_t percent = memory.bytes / 100 + 1;
   const auto count = [&](Role of) { return std::max<int64_t>(std::ssize(plan.with_role(of)), 1); };
-  const int64_t others = (count(kCoordinatorRole) + 1) * kOtherProcessBaseBytes / 2 / percent + 1;
-  const int64_t router = share_of_each_router(bytes, count(kRouterRole), plan.workers);
-  const int64_t node = (100 - others - router * count(kRouterRole)) / count(kNodeRole);
-  return std::clamp<int64_t>(role == kRouterRole ? router : node, 1, 100);
+  const int64_t router = share_of_each_router(memory.bytes, count(kRouterRole), plan.workers);
+  const int64_t rest = 100 - (kIdleProcessBytes / percent + 1) - router * count(kRouterRole);
+  const int64_t for_state =
+      std::min(settings.number(Setting::coordinator_share) * percent / count(kCoordinatorRole), kUsefulStateBytesMax);
+  int64_t coordinator = std::max<int64_t>((kIdleProcessBytes + for_state) / percent, 1);
+  const int64_t node = (rest - coordinator * count(kCoordinatorRole)) / count(kNodeRole);
+  // Nodes with a maxmemory in bytes do not fill their share of a whole machine.
+  const int64_t data = settings.number(Setting::maxmemory);
+  if (!memory.is_cgroup_limit && data >= 0 && settings.text(Setting::maxmemory) != "auto") {
+    const int64_t needed = (kNodeBaseBytes * plan.workers + std::min(data, memory.bytes) / 3 * 5) / percent + 1;
+    coordinator = std::max(coordinator, (rest - needed * count(kNodeRole)) / count(kCoordinatorRole));
+  }
+  return std::clamp<int64_t>(role == kRouterRole ? router : role == kNodeRole ? node : coordinator, 1, 100);
 }
 
 Micros stop_step(const Settings& up) {

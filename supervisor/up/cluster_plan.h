@@ -118,7 +118,7 @@ struct ChildSettings {
 // shutdown, and the rest of the time is for saving. Without stop-within it is kNever.
 [[nodiscard]] Micros stop_step(const Settings& up);
 
-// The setting memory-share of a node or router, so that all processes of the plan fit the memory together [auto-fits].
+// The setting memory-share of one process, so that all processes of the plan fit the memory together [auto-fits].
 [[nodiscard]] int64_t memory_share(const ClusterPlan& plan, Role role, const Settings& settings);
 
 }  // namespace chainring::supervisor

@@ -352,6 +352,7 @@ Settings Group::settings_of(size_t i) const {
   set(Setting::peer_secret, "secret");
   set(Setting::initial_nodes, "3");
   for (const auto& [id, value] : options_.settings) set(id, value);
+  if (memory_limits_.contains(i)) settings.set_system_memory({memory_limits_.at(i), true});
   return settings;
 }
 

@@ -194,6 +194,9 @@ class Group {
   // Changes a setting of coordinators that are started later.
   void configure(Setting id, std::string value) { options_.settings[id] = std::move(value); }
 
+  // Gives a coordinator a memory limit from its next start on; 0: none.
+  void limit_memory(size_t i, int64_t bytes) { memory_limits_[i] = bytes; }
+
   // Adds another coordinator with an empty disk and does not start it; returns its index. Its configuration has the
   // founders and itself.
   size_t new_coordinator();
@@ -254,6 +257,7 @@ class Group {
   std::unique_ptr<Process> make_coordinator(const Settings& settings, Transport& transport, Disk& disk, Random& random);
 
   Options options_;
+  std::map<size_t, int64_t> memory_limits_;
   ErrorLog log_;
   std::vector<uint16_t> ports_;  // of the coordinators
   std::vector<std::unique_ptr<testing::SimDisk>> disks_;

@@ -149,12 +149,13 @@ std::vector<std::string> replies_until_bounce(LockFixture& f, std::string_view l
 }
 
 TEST_CASE("LockService: writes are bounced while the room for unconfirmed answers is full", "[run-once]") {
-  LockFixture f(GENERATE(kGroupsVersion, kDeliveryVersion));
+  LockFixture f;
+  if (GENERATE(false, true)) f.memory_budget.in_flight = 8 << 20;
   const auto [line, count] = GENERATE(table<std::string, uint64_t>(
       {{"EVAL return{redis.call('INCR',KEYS[1]),redis.call('GET',KEYS[2])} 2 lock:n lock:big", 40},
        {"SET lock:big me NX GET", 40},
        {"INCR lock:n", 60'000}}));
-  CAPTURE(f.version().current(), line);
+  CAPTURE(f.memory_budget.in_flight, line);
   f.run(concat("SET lock:big ", std::string(kLockValueBytesMax, 'x')));
   for (uint64_t first = 1; first <= count;) {
     f.sent = Sent::once;
@@ -173,7 +174,7 @@ TEST_CASE("LockBatcher.has_room_for: many senders together push no answer out of
   DeduplicationTable table;
   uint64_t index = 0;
   for (Incarnation sender = 1; sender <= DeduplicationTable::kSendersMax; ++sender) {
-    for (uint64_t number = 1; LockBatcher(table).has_room_for({sender, number, 1}, kDeliveryVersion); ++number)
+    for (uint64_t number = 1; LockBatcher(table).has_room_for({sender, number, 1}); ++number)
       table.record(sender, number, 1, ++index, {std::string(15'000, 'x')}, DeduplicationTable::Overflow::keeps_all);
     REQUIRE(table.find(1, 1, Sent::again).verdict == DeduplicationTable::Verdict::known);
   }

@@ -100,6 +100,7 @@ struct LockFixture : LockHost {
   Result<uint64_t> propose(LockBatch batch) override;
   const engine::Catalogue& scripts() const override { return state.scripts().catalogue(); }
   uint64_t lock_count_max() const override { return state.ring().settings().lock_count_max; }
+  const MemoryBudget& budget() const override { return memory_budget; }
   size_t replicas() const override { return 1; }
   bool stops_revoked(LeaderRequest& request) override;
   void script_ran(const Origin& origin, protocol::ScriptRan ran) override;
@@ -127,6 +128,7 @@ struct LockFixture : LockHost {
   uint64_t users_revision = 0;
   // Of the world around the service.
   ClusterVersion cluster_version;
+  MemoryBudget memory_budget;
   uint64_t revoked_at = 0;
   std::optional<ErrorCode> refusal;  // with which the log refuses entries
   std::set<ConnId> silent;

@@ -141,10 +141,18 @@ TEST_CASE("plan_host: the children share the memory, and no secret is in their f
   CHECK(plan[0].settings.number(Setting::initial_nodes) == 3);
   CHECK(node.text(Setting::maxmemory) == "auto");
   CHECK(node.text(Setting::dir) == "/var/lib/chainring/n-a/data");
-  CHECK(node.number(Setting::memory_share) == 85);
+  CHECK(node.number(Setting::memory_share) == 80);
+  CHECK(plan[0].settings.number(Setting::memory_share) == 6);
   CHECK(router.number(Setting::memory_share) == 12);
   CHECK(router.text(Setting::outage_reply) == "loading");
   for (const HostChild& child : plan) CHECK(!contains(child_settings(child).config, "secret"));
+}
+
+TEST_CASE("plan_host: the nodes give up what coordinator-share sets aside", "[state-fits]") {
+  const std::vector<HostChild> plan =
+      children_in(member_at("a", "a,b,c"), {"--memory-limit", "1gb", "--coordinator-share", "40"});
+  CHECK(plan[0].settings.number(Setting::memory_share) == 41);
+  CHECK(plan[1].settings.number(Setting::memory_share) == 45);
 }
 
 TEST_CASE("plan_host: a former unit changes only in what the host is given") {

@@ -1,5 +1,5 @@
-// Keeps the free pages of a router's allocator within its memory budget [auto-fits]. The buffers of a client that was
-// closed would otherwise stay resident for seconds, and the next large buffers would come on top of them.
+// Keeps the free pages of a router's or a coordinator's allocator within its memory budget [auto-fits]. Large buffers
+// would otherwise stay resident for seconds after their use, and the next ones would come on top of them.
 //
 // Thread-safety: none; one owner.
 #pragma once
@@ -8,11 +8,11 @@
 #include "base/time.h"
 #include "base/world/allocator.h"
 
-namespace chainring::router {
+namespace chainring {
 
 class FreePages {
  public:
-  // Call it in every turn. An idle router needs no call, because it frees nothing. `allocator` may be nullptr.
+  // Call it in every turn. An idle process needs no call, because it frees nothing. `allocator` may be nullptr.
   void limit(Allocator* allocator, const MemoryBudget& budget, Micros now) {
     if (allocator == nullptr || budget.free_pages == MemoryBudget::kUnlimited || now < measure_at_) return;
     measure_at_ = now + kMeasureInterval;
@@ -25,4 +25,4 @@ class FreePages {
   Micros measure_at_ = 0;
 };
 
-}  // namespace chainring::router
+}  // namespace chainring
