@@ -145,7 +145,7 @@ def restart_follower(cluster: ShippedCluster, locks: int) -> float:
 def snapshot(options: argparse.Namespace) -> None:
     results = Results()
     with ShippedCluster("--save-on-stop", "no", "--lock-count-max", options.locks + 1, "--snapshot-entries",
-                        options.snapshot_entries, port=options.port) as cluster:
+                        options.snapshot_entries, "--coordinator-share", 70, port=options.port) as cluster:
         results.add(("0",), stalls(cluster, until_snapshots=False, seconds=options.seconds))
         print(f"taking {options.locks:,} locks", file=sys.stderr)
         began = time.monotonic()

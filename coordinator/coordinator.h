@@ -10,8 +10,8 @@
 
 #include <memory>
 
-#include "base/settings/free_pages.h"
 #include "base/world/agenda.h"
+#include "base/world/free_pages.h"
 #include "coordinator/leadership.h"
 #include "coordinator/make_coordinator.h"
 #include "coordinator/status/process_reporter.h"

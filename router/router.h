@@ -7,8 +7,8 @@
 // Thread-safety: none; all calls come from one event loop. Transport, Random and Log are not owned and outlive it.
 #pragma once
 
-#include "base/settings/free_pages.h"
 #include "base/world/agenda.h"
+#include "base/world/free_pages.h"
 #include "base/world/process.h"
 #include "router/culprits.h"
 #include "router/flow/patience.h"

@@ -36,7 +36,7 @@ coordinators:
   replicas: 3
   # Whether a coordinator that has lost its volume is added again without an operator, while all others are running.
   readmit: false
-  # The request and the limit of memory. Half of it holds locks, scripts and users: 256Mi are for about 250,000 locks.
+  # The request and the limit of memory. Half of it holds locks, scripts and users: 256Mi are for about 300,000 locks.
   memory: 256Mi
   # The request of CPU time.
   cpu: 100m

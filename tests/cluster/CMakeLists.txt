@@ -18,8 +18,8 @@ chainring_test_needs("cluster: scripts" PACKAGES python3-redis)
 set_tests_properties("cluster: scripts" PROPERTIES TIMEOUT 900 COST 15
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 
-add_test(NAME "cluster: host_memory" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/host_memory_test.py)
-chainring_test_needs("cluster: host_memory" EXTENDED PACKAGES python3-cryptography python3-redis)
+add_test(NAME "cluster: host_memory" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/host_memory_test.py)
+chainring_test_needs("cluster: host_memory" EXTENDED)
 set_tests_properties("cluster: host_memory" PROPERTIES TIMEOUT 900 COST 60
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>")
 
