@@ -3,7 +3,7 @@
 // is told of all changes of the locks with their prefixes.
 //
 // Volatile. Thread-safety: none; one owner. The context is not owned and outlives it. Limits: when the locks take more
-// than kBytesMax, some are reported as if they had changed.
+// than kBytesMax or the budget allows, some are reported as if they had changed.
 #pragma once
 
 #include <map>
