@@ -24,7 +24,8 @@ inline constexpr WireVersion kFirstClusterVersion = 32;
 // From this version on, Raft entries, snapshots, map files and the statements of nodes have more fields.
 // ClusterVersion::current() is never below it, but what an earlier release has written can be.
 inline constexpr WireVersion kGroupsVersion = 34;
-// From this version on, a slot keeps replies and messages until their routers have them.
+// The same holds for this version. From it on, cluster maps and snapshots have more fields, and the Raft log has
+// reserved space.
 inline constexpr WireVersion kDeliveryVersion = 35;
 // The version of release 0.7.0. What that release adds to messages, entries and files exists from this version on.
 inline constexpr WireVersion kGrowthVersion = 36;

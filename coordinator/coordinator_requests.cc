@@ -54,8 +54,7 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
     request.only_asks_outcome =
         header.number != 0 && (header.flags & protocol::kOutcomeQuery) == protocol::kOutcomeQuery;
     request.client = header.client;
-    request.tracks = (header.flags & protocol::kRequestTracks) != 0 && !request.is_transaction() &&
-                     env_.version().current() >= kDeliveryVersion;
+    request.tracks = (header.flags & protocol::kRequestTracks) != 0 && !request.is_transaction();
     request.user = clients_.users().users()->for_scripts(judged.user);
     request.users_revision = judged.revision;
     request.address = address.substr(0, kAddressBytesMax);

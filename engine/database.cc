@@ -520,7 +520,7 @@ void Database::copy_piece(Slot slot, std::string_view key, uint8_t db, CopyCurso
 
 void Database::copy_usage(Slot slot, std::string_view key, uint8_t db, std::string& ops) const {
   const KeyStore& store = state_->store;
-  if (!store.uses().ranks() || store.version().current() < kDeliveryVersion) return;
+  if (!store.uses().ranks()) return;
   append_op(ops, {OpCode::used, db, key, encode(store.find(store.key_in(slot, key, db))->usage())});
 }
 

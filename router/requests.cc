@@ -159,7 +159,7 @@ void Requests::start_operations() {
   if (is_long) return begin_alone<LongSplit>(request, deadline, placing());
   if (plan_.kind == Plan::Kind::split) make_atomic(request);
   if (request.tracks && plan_.kind == Plan::Kind::one_place && plan_.place == kLockPlace) {
-    clients_.tracking().track_locks(request.ticket, command, clients_.env().transport.version().current());
+    clients_.tracking().track_locks(request.ticket, command);
   } else if (request.tracks && !can_track(plan_)) {
     clients_.tracking().distrust(request.ticket);
   }

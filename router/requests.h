@@ -193,7 +193,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   Plan plan_;
   protocol::RequestParser parser_;  // for requests that are routed again
   SpanningScripts spanning_scripts_;
-  PublishingScripts publishing_scripts_{links_, dispatcher_, eval_texts_};
+  PublishingScripts publishing_scripts_{dispatcher_, eval_texts_};
   ContendedKeys contended_keys_;
   Outages outages_{clients_, links_, table_, now_, timeout_};
   ClientLines lines_{*this, clients_, dispatcher_, operations_, backpressure_, outages_, now_};

@@ -293,8 +293,7 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
 [[gnu::noinline]] std::optional<Clients::Verdict> Clients::screen_heavy(Client& client, const ParsedRequest& request) {
   if (const size_t args = request.args.size(); args > RequestBatch::kArgsMax) {
     const protocol::RequestSize size{request.bytes.size(), protocol::parsed_bytes(*request.command, args), args};
-    const std::string error =
-        protocol::size_refusal(size, env_.settings.memory_budget().clients, env_.transport.version().current());
+    const std::string error = protocol::size_refusal(size, env_.settings.memory_budget().clients);
     if (!error.empty()) return refuse(client, request, error);
   }
   if (!env_.backend.admits_heavy(client, request)) return Verdict::postponed;

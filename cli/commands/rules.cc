@@ -153,9 +153,6 @@ class RulesRun {
 
   // The error says why the switch would be refused.
   Status show_switch_plan(const client::StatusReport& status) const {
-    if (status.wire_version < kDeliveryVersion)
-      return {ErrorCode::invalid_argument,
-              "sharding can be switched off only after an upgrade to this release has been finished"};
     if (status.keys_moving)
       return {ErrorCode::unavailable, "keys are still moving for an earlier change; try again afterwards"};
     const Result<RulesPlan> plan = ask_rules_plan(command_, endpoint_);

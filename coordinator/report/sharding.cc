@@ -39,8 +39,7 @@ bool all_hold_every_key(const StatusSummary& status) {
 }
 
 bool can_do_without_sharding(const StatusSummary& status) {
-  return status.sharding && !status.keys_moving && status.wire_version >= kDeliveryVersion &&
-         all_hold_every_key(status);
+  return status.sharding && !status.keys_moving && all_hold_every_key(status);
 }
 
 Micros switch_duration(const SwitchedData& data) {

@@ -73,12 +73,7 @@ std::vector<std::string> ClusterFounder::founding_rules() const {
   auto rules = protocol::parse_placement_rules(env_.settings.text(Setting::placement_rules));
   ASSERT(rules.ok(), "tick() has checked the setting");
   const bool is_listed = std::erase(*rules, protocol::kUnshardedRule) > 0;
-  if (env_.settings.flag(Setting::sharding) && !is_listed) return *rules;
-  if (env_.version().current() >= kDeliveryVersion) {
-    rules->emplace_back(protocol::kUnshardedRule);
-  } else {  // [new-behaviour-waits]
-    env_.log.warning("the new cluster is sharded, because a coordinator runs an earlier release");
-  }
+  if (is_listed || !env_.settings.flag(Setting::sharding)) rules->emplace_back(protocol::kUnshardedRule);
   return *rules;
 }
 

@@ -84,7 +84,7 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame)
   peer.secrets = subscribe->secrets;
   peer.tls = subscribe->tls;
   peer.load.overload = subscribe->overload;
-  peer.is_stopping = frame.version >= kDeliveryVersion ? subscribe->stops : !subscribe->serves;
+  peer.is_stopping = subscribe->stops;
   if (Peer* const node = peers_.find(peers_.link_of(peer::node_around(peer.who.incarnation))))
     node->is_stopping = subscribe->stops;
   if (subscribe->tells_times) peer.times = subscribe->times;

@@ -8,7 +8,6 @@
 #include "coordinator/requests/rules_command.h"
 #include "coordinator/ring/spreading.h"
 #include "coordinator/status/reshard_plan.h"
-#include "protocol/command/version_gate.h"
 #include "protocol/error_kind.h"
 #include "protocol/rules_change.h"
 #include "protocol/usage/usage_replies.h"
@@ -307,25 +306,16 @@ void RingRequests::run_rules(const LeaderRequest& request, std::span<const std::
                           concat("ERR the rule '", printable(entry->pattern), "' contains control characters"));
   }
   if (of_locks) entry->pattern.insert(entry->pattern.begin(), protocol::kLockRuleMark);
-  if (entry->verb == RulesVerb::add && entry->pattern == protocol::kUnshardedRule) {
-    if (env_.version().current() < kDeliveryVersion)
-      return replies_.error(request.origin, protocol::needs_finished_upgrade("sharding no"));
-    if (outgrows_one_chain(ring_, leader_.mover().targets().workers()))
-      return replies_.error(request.origin,
-                            "ERR the ring is growing, which needs sharding; see chainring reshard status");
+  if (entry->verb == RulesVerb::add && entry->pattern == protocol::kUnshardedRule &&
+      outgrows_one_chain(ring_, leader_.mover().targets().workers())) {
+    return replies_.error(request.origin,
+                          "ERR the ring is growing, which needs sharding; see chainring reshard status");
   }
   if (Status refused = ring_.check(*entry); !refused.ok()) {
     return replies_.error(request.origin, concat("ERR ", refused.message()));
   }
   const bool moves_nothing = ring_.ranges().empty() || ring_.rules_after(*entry) == ring_.rules();
   if (entry->phase == protocol::RulesPhase::plan && moves_nothing) return replies_.done(request.origin, plan_reply({}));
-  if (entry->phase == protocol::RulesPhase::prepare && !moves_nothing && any_chain_has_log(ring_) &&
-      env_.version().current() < kDeliveryVersion) {  // [moved-keys-durable]
-    return replies_.error(
-        request.origin,
-        "ERR with appendonly yes, a move of keys is refused until `chainring upgrade finish` has run, "
-        "because a crash could lose them");
-  }
   if (const auto index = propose(request.origin, *entry))
     proposed_.at(*index).reads_all_keys = reads_all_keys(request.user);
 }

@@ -44,7 +44,7 @@ void describe_upgrade(UpgradeReport& report) {
   report.state = UpgradeState::ready;
   report.text = concat("the upgrade to release ", target.release, " is unfinished");
   report.next = concat("run chainring upgrade finish; until then the previous release can be put back, but only ",
-                       report.wire_version == kGroupsVersion ? "0.5.0, which has" : "one that has", " wire version ",
+                       report.wire_version == kDeliveryVersion ? "0.6.0, which has" : "one that has", " wire version ",
                        report.wire_version);
   if (!report.unheard.empty()) {
     report.state = UpgradeState::mixed;

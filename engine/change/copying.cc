@@ -126,7 +126,6 @@ class Copy {
 // An op after a long one waits in the cursor, and the receiver might forget its dictionary meanwhile.
 bool Copy::put_compressed(uint8_t db, const Entry& entry) {
   if (cursor_.dictionaries == nullptr || db >= kDatabaseCount || !long_ops_->placed.empty()) return false;
-  if (store_.version().current() < kDeliveryVersion) return false;
   const CompressedText text = entry.compressed();
   if (text.dictionary == nullptr || !cursor_.dictionaries->add(*text.dictionary)) return false;
   payload_.clear();

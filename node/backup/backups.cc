@@ -77,7 +77,6 @@ protocol::Cut Backups::cut_of(const protocol::TransactionId& id) const {
 std::string_view Backups::advance(Attempt& attempt, const protocol::BackupRequest& request,
                                   protocol::BackupReply& reply) {
   attempt.abandoned_at = view_.now.mono + protocol::kBackupPatience * view_.request_timeout();
-  if (view_.version.current() < kDeliveryVersion) return "has an earlier cluster version";
   if (!attempt.taken) return attempt.refusal.empty() ? refusal_at_cut(attempt) : attempt.refusal;
   SlotsAtCut& taken = *attempt.taken;
   engine::Snapshot& snapshot = taken.snapshot();

@@ -60,7 +60,6 @@ void Backlog::await_restarts(const std::vector<protocol::TableRange>& before, co
     const protocol::TableMember* const member = table.member(log.member);
     if (member != nullptr && log.state != protocol::LogState::off) writers_[log.member] = member->state;
   }
-  if (version_.current() < kDeliveryVersion) former_sizes_ = {};
 }
 
 void Backlog::follow(const std::vector<protocol::TableRange>& before, const ring::Table& table, MemberId self) {

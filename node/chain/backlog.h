@@ -18,7 +18,6 @@
 #include <set>
 
 #include "base/release.h"
-#include "base/world/cluster_version.h"
 #include "node/chain/record_stretch.h"
 #include "node/chain/slot_state.h"
 #include "ring/table.h"
@@ -29,8 +28,7 @@ class Backlog {
  public:
   static constexpr size_t kUsualBytesMax = size_t{128} << 20;
 
-  explicit Backlog(const std::vector<SlotState>& slots, const ClusterVersion& version = kOwnVersion)
-      : slots_(slots), version_(version) {}
+  explicit Backlog(const std::vector<SlotState>& slots) : slots_(slots) {}
 
   // Decides which slots need a backlog. `before` are the ranges of the previous cluster map. REQUIRES: the slots have
   // not applied `table` yet.
@@ -77,7 +75,6 @@ class Backlog {
   void give_up(Slot slot);
 
   const std::vector<SlotState>& slots_;
-  const ClusterVersion& version_;
   bool is_needed_ = false;
   bool has_seen_crash_ = false;
   bool is_filling_ = false;

@@ -1,6 +1,7 @@
 #include "node/chain/chain.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/text.h"
 #include "protocol/wire/runs.h"
@@ -33,8 +34,7 @@ static_assert(kOpsBytesMax + 4 * SlotDeduplication::kRoomBytes <= kOpsAndReplies
     if (earlier.number != protocol::kJoinedAnswers) fit(earlier.reply);
   }
   if (body.reply.size() <= kCopiedReplyBytesMax) return;
-  if (record.sends_long_reply) body.long_reply = body.reply;
-  body.reply = {};
+  body.long_reply = std::exchange(body.reply, {});
 }
 
 // Returns the reply. The body then has a view of `length`.

@@ -47,18 +47,16 @@ struct LocalRecord {
   Micros came_at = 0;    // of the request
   Millis time = 0;
   std::span<const uint64_t> key_hashes;   // none: the whole slot
-  std::string_view reply;                 // never empty for a numbered write
+  std::string_view reply;                 // never empty for a numbered write; a long one excludes `value`
   std::string_view ops;                   // kOpsBytesMax at most
   const std::string* joined = nullptr;    // see protocol::kJoinedAnswers; only with a sender
   std::string_view value = {};            // the long end of the ops, if it lies apart; see Chains::takes_value_apart()
-  bool sends_long_reply = false;          // see kReplyAfterOps; REQUIRES: there is no `value` then
   const std::string* messages = nullptr;  // see protocol::kRecordMessages; the caller puts them into the mailboxes
 };
 
 class Chains {
  public:
-  explicit Chains(ChainObserver& observer, const ClusterVersion& version = kOwnVersion)
-      : observer_(observer), version_(version), slots_(kSlotCount) {}
+  explicit Chains(ChainObserver& observer) : observer_(observer), slots_(kSlotCount) {}
   // Not owned. Call it before the first record.
   void answer_by(AnswerSink& answers) { applier_.answer_by(answers); }
   void use_log(ChainLog& log) { applier_.use_log(log); }
@@ -201,14 +199,13 @@ class Chains {
   void send_again(MemberId to, const SlotState& state, Sequence from);
 
   ChainObserver& observer_;
-  const ClusterVersion& version_;
   std::vector<SlotState> slots_;
   DeduplicationTables senders_;
-  Backlog backlog_{slots_, version_};
+  Backlog backlog_{slots_};
   Applier applier_{observer_, senders_, backlog_};
   Acknowledgements acknowledgements_{slots_};
-  CopySource copies_{observer_, backlog_, applier_.mailboxes(), version_};
-  Learner learner_{slots_, senders_, applier_, version_};
+  CopySource copies_{observer_, backlog_, applier_.mailboxes()};
+  Learner learner_{slots_, senders_, applier_};
   Outgoing out_;
   Membership membership_{observer_, slots_, senders_, applier_, acknowledgements_, copies_, learner_, out_};
   struct ReadRecord {

@@ -23,13 +23,6 @@ void CopySource::begin(const Key& key, Stream& stream) {
   stream.caught_up.reset();
 }
 
-void CopySource::finish(const Key& key, Stream& stream) {
-  stream.follows = true;
-  stream.kept_after = backlog_.position(key.first);
-  receivers_.at(key.second).owed_bytes = 0;
-  unfinished_.erase(stream.id);
-}
-
 // [copies-outlast-barriers]
 void CopySource::move_kept_to_backlog(Slot slot, Stream& stream) {
   RecordStretch records(stream.kept_after);
@@ -88,8 +81,7 @@ void CopySource::on_learn(Slot slot, Epoch epoch, MemberId learner, TableVersion
   if (Receiver& receiver = receivers_[learner]; since > receiver.since) receiver = {since, {}};
   if (since == 0) receivers_[learner].dictionaries = {};
   const bool is_repeated = since != 0 && stream.requested_since >= since;
-  // Before kDeliveryVersion, a learner repeats its offer for as long as it has the copy.
-  if (offered || !is_repeated || !resumes_copies()) stream.offered = offered;
+  if (offered || !is_repeated) stream.offered = offered;
   if (!stream.offered && stream.caught_up) begin(at->first, stream);
   if (!is_repeated && std::exchange(stream.requested_since, since) != 0) begin(at->first, stream);
 }
@@ -179,7 +171,7 @@ void CopySource::link_up(MemberId learner, const std::function<bool(Slot)>& froz
   if (const auto at = receivers_.find(learner); at != receivers_.end()) at->second.dictionaries = {};
   for (auto& [key, stream] : streams_) {
     if (key.second != learner || frozen(key.first)) continue;
-    if (stream.follows && resumes_copies()) {
+    if (stream.follows) {
       move_kept_to_backlog(key.first, stream);
       stream.requested_since = 0;  // the learner says on the new link how far it has got
     }
@@ -261,14 +253,13 @@ bool CopySource::send_missed(const Key& key, Stream& stream, const std::function
   backlog_.release(key.first, reached.sequence);
   const bool has_all = reached.sequence == backlog_.position(key.first).sequence;
   const uint64_t sent_before = bytes_sent_;
-  // A log lacks long replies and pub/sub messages, so the usual end of a copy brings them.
-  const bool ends_here = has_all && !resumes_copies();
-  if (ends_here || !records.empty()) {
-    const std::string front = encode(protocol::CatchUp{key.first, stream.epoch, stream.id, *from, ends_here});
+  if (!records.empty()) {
+    const std::string front = encode(protocol::CatchUp{key.first, stream.epoch, stream.id, *from});
     messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::catch_up, front + records});
     bytes_sent_ += front.size() + records.size();
   }
-  if (has_all) ends_here ? finish(key, stream) : send_end(key, stream, summary(key.first));
+  // A log lacks long replies and pub/sub messages, so the usual end of a copy brings them.
+  if (has_all) send_end(key, stream, summary(key.first));
   unrated_bytes_ += bytes_sent_ - sent_before - rated_bytes;
   return true;
 }
@@ -315,7 +306,10 @@ void CopySource::send_end(const Key& key, Stream& stream, SlotSummary summary) {
   messages_.push_back({key.second, ChainMessage::Way::dialled, protocol::FrameType::copy_end, encode(end)});
   messages_.back().payload.append(mailboxes_.copy(key.first));  // [messages-kept]
   bytes_sent_ += messages_.back().payload.size();
-  finish(key, stream);
+  stream.follows = true;
+  stream.kept_after = backlog_.position(key.first);
+  receivers_.at(key.second).owed_bytes = 0;
+  unfinished_.erase(stream.id);
 }
 
 std::vector<ChainMessage> CopySource::take_messages() {

@@ -58,9 +58,8 @@ class CopySource {
 
   using SlotSummary = protocol::SlotSummary;
 
-  CopySource(CopyContent& content, Backlog& backlog, const Mailboxes& mailboxes,
-             const ClusterVersion& version = kOwnVersion)
-      : content_(content), backlog_(backlog), mailboxes_(mailboxes), version_(version) {}
+  CopySource(CopyContent& content, Backlog& backlog, const Mailboxes& mailboxes)
+      : content_(content), backlog_(backlog), mailboxes_(mailboxes) {}
 
   // Sets the learners of the slot, of which this member is the tail under `epoch`. Streams to other learners end, and
   // streams to new ones begin.
@@ -136,12 +135,10 @@ class CopySource {
   using Key = std::pair<Slot, MemberId>;
   using Streams = std::map<Key, Stream>;
 
-  [[nodiscard]] bool resumes_copies() const { return version_.current() >= kDeliveryVersion; }
   [[nodiscard]] size_t lag_bytes_max(size_t copy_bytes = SIZE_MAX) const;
   void owe(MemberId learner, size_t bytes);
   void send_next(const Key& key, Stream& stream, const std::function<SlotSummary(Slot)>& summary, std::string& scratch);
   void begin(const Key& key, Stream& stream);
-  void finish(const Key& key, Stream& stream);
   void move_kept_to_backlog(Slot slot, Stream& stream);
   [[nodiscard]] bool may_send(Slot slot, const Stream& stream) const;
   void forget_kept(Stream& stream);
@@ -156,7 +153,6 @@ class CopySource {
   CopyContent& content_;
   Backlog& backlog_;
   const Mailboxes& mailboxes_;
-  const ClusterVersion& version_;
   Streams streams_;
   std::map<MemberId, Receiver> receivers_;  // the learners that have asked for a slot
   std::vector<ChainMessage> messages_;

@@ -111,7 +111,7 @@ void Learner::for_each_slot(Visit&& visit) const {
 // this member has not seen yet.
 void Learner::send(Outgoing& out) {
   if (!std::exchange(asks_, false)) return;
-  const bool offers_all = std::exchange(offers_all_, false) || version_.current() < kDeliveryVersion;
+  const bool offers_all = std::exchange(offers_all_, false);
   std::vector<std::pair<MemberId, protocol::Learn>> asking;
   for_each_slot([&](Slot slot, const SlotState& state) {
     if (!state.follows() || on_disk_[slot]) return;
@@ -245,10 +245,6 @@ Status Learner::on_catch_up(MemberId from, std::string_view payload) {
     state->began = protocol::position_of(head);
     state->committed = state->applied;
   }
-  if (!front.ends || state->last_position() != reached) return Status();
-  complete(front.slot);
-  ++slots_caught_up_;
-  ++unreported_slots_;
   return Status();
 }
 
@@ -263,7 +259,7 @@ void Learner::restore(Slot slot, const protocol::SlotSummary& summary, Epoch wri
 void Learner::complete(Slot slot) {
   SlotState& state = slots_[slot];
   state.learning->copied = true;
-  state.learning->was_copied = !state.is_loaded() && version_.current() >= kDeliveryVersion;
+  state.learning->was_copied = !state.is_loaded();
   state.kept = state.left_in != 0;
   outdated_[slot] = false;
   if (state.kept) state.left_in = state.learning->epoch;

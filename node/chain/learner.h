@@ -18,8 +18,8 @@ namespace chainring::node {
 
 class Learner {
  public:
-  Learner(std::vector<SlotState>& slots, DeduplicationTables& senders, Applier& applier, const ClusterVersion& version)
-      : slots_(slots), senders_(senders), applier_(applier), version_(version) {}
+  Learner(std::vector<SlotState>& slots, DeduplicationTables& senders, Applier& applier)
+      : slots_(slots), senders_(senders), applier_(applier) {}
 
   // The slots of which this member has a complete copy as a learner, for the coordinators.
   [[nodiscard]] protocol::Learned learned() const;
@@ -109,7 +109,6 @@ class Learner {
   std::vector<SlotState>& slots_;
   DeduplicationTables& senders_;
   Applier& applier_;
-  const ClusterVersion& version_;
   std::vector<protocol::SlotRange> ranges_;  // that the newest table gives to this member as a learner
   TableVersion table_version_ = 0;
   size_t learning_slots_ = 0;

@@ -20,8 +20,8 @@ namespace chainring::node {
 // arrived, and they end their batch. This is as much as the successor takes in one turn.
 inline constexpr size_t kCopiedOpsBytesMax = size_t{32} << 10;
 
-// From wire version 35 on, a long reply is the end of a record's field for ops, so that no member has to copy it
-// [replies-kept]. The last EarlierAnswer then has this number, and its reply is the encoded length.
+// A long reply is the end of a record's field for ops, so that no member has to copy it [replies-kept]. The last
+// EarlierAnswer then has this number, and its reply is the encoded length.
 inline constexpr uint64_t kReplyAfterOps = UINT64_MAX;
 
 // What follows the RecordHead. Lifetime of the views: that of the bytes.

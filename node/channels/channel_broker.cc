@@ -33,7 +33,7 @@ void ChannelBroker::on_listeners(Incarnation from, ConnId via, const protocol::L
   if (told.version < before.version) return;  // it comes late, by an earlier link
   listeners_.update(from, via, told, view_.now.mono);
   know(via, told, from);
-  if ((before.link == via && !told.whole) || !deliveries_.keeps_messages()) return;
+  if (before.link == via && !told.whole) return;
   if (own_slot()) headed_at_ = view_.now.mono;
   if (listeners_.published_at() >= before.known_at || (told.events != 0 && headed_at_ >= before.known_at)) {
     const TableVersion idle_since = !own_slot() && listeners_.published_at() < headed_at_ ? headed_until_ : 0;
@@ -95,7 +95,7 @@ bool ChannelBroker::is_uncommitted(Sequence record) const {
   return chains.committed(kSlot) < record && record <= chains.applied(kSlot) && view_.table.head(kSlot) == view_.self;
 }
 
-void ChannelBroker::send_late_answers() {
+void ChannelBroker::confirm_listeners() {
   const Micros now = view_.now.mono;
   for (Known& known : known_) {
     if (known.at <= now && is_uncommitted(known.needs)) known.at = now + kCommitRecheck;
@@ -105,16 +105,11 @@ void ChannelBroker::send_late_answers() {
       reply_frames_.send(known.link, FrameType::listeners_known, protocol::ListenersKnown{known.version});
     return known.at <= now;
   });
-  std::erase_if(late_answers_, [&](const LateAnswer& late) {
-    if (late.at <= now) late.to.receiver->release(late.slot, late.to, late.reply);
-    return late.at <= now;
-  });
 }
 
 Micros ChannelBroker::next_tick() const {
   Micros next = std::min(own_listeners_.next_tick(), deliveries_.next_tick());
   for (const Known& known : known_) next = std::min(next, known.at);
-  for (const LateAnswer& late : late_answers_) next = std::min(next, late.at);
   return next;
 }
 
@@ -129,12 +124,6 @@ void ChannelBroker::send_once(const protocol::Published& message, const Listener
       reply_frames_.publish(process.link, message);
     }
   }
-}
-
-void ChannelBroker::release(Slot /*slot*/, const Destination& /*to*/, std::string_view encoded) {
-  const auto message = decode<protocol::Published>(encoded);
-  ASSERT(message.has_value(), "the store makes whole messages");
-  send_once(*message, listeners_.audience(message->kind, message->channel, view_.now.mono));
 }
 
 void ChannelBroker::publish(const Execution& request) {
@@ -152,17 +141,9 @@ void ChannelBroker::publish(const Execution& request) {
                      audience.processes.contains(request.sender) && !listeners_.process(request.sender, now).is_overdue;
   const Incarnation publisher = request.number == 0 ? view_.identity.incarnation : request.sender;
   const bool leased = leases_.published(kind, channel, publisher, alone, now);
-  if (deliveries_.keeps_messages()) {
-    const protocol::MessageHead head{
-        .kind = kind, .sender = request.sender, .number = request.number, .leased = leased};
-    protocol::SlotMessage message{head, channel, text, 0, deliveries_.addressees(audience)};
-    return store_.committer.publish(request, {&message, 1}, reply);
-  }
-  send_once({kind, channel, text, request.sender, request.slot, request.number, leased}, audience);
-  // While another process has a lease, it could deliver a later message before this one has come [channel-order].
-  const Micros at = leases_.held_until(kind, channel, request.sender);
-  if (at <= now) return store_.committer.answer(request, 0, std::move(reply));
-  late_answers_.push_back({at, request.slot, request.to, std::move(reply)});
+  const protocol::MessageHead head{.kind = kind, .sender = request.sender, .number = request.number, .leased = leased};
+  protocol::SlotMessage message{head, channel, text, 0, deliveries_.addressees(audience)};
+  store_.committer.publish(request, {&message, 1}, reply);
 }
 
 // The client is held until the reply, so any slot keeps its order. A node that cannot make a record reports no success.
@@ -174,7 +155,7 @@ void ChannelBroker::publish_before(std::span<protocol::SlotMessage> messages, co
   };
   // Only a head is sure to know all listeners [subscribe-confirmed].
   const auto may_be_heard = [&](const auto& one) { return !audience_of(one).processes.empty() || !own_slot(); };
-  const bool must_keep = std::ranges::any_of(messages, may_be_heard) && deliveries_.keeps_messages();
+  const bool must_keep = std::ranges::any_of(messages, may_be_heard);
   if (must_keep && view_.serving() && own_slot()) {
     RequestContext requested;
     requested.now = view_.key_time();
@@ -265,7 +246,7 @@ void ChannelBroker::tell_invalidations() {
 
 void ChannelBroker::update() {
   tell_invalidations();
-  send_late_answers();
+  confirm_listeners();
   if (own_slot()) headed_at_ = view_.now.mono;
   deliveries_.update();
   if (const std::optional<protocol::Listeners> own = clients_.subscriptions().take_changes()) {

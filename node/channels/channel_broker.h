@@ -1,8 +1,7 @@
 // Pub/Sub at a node. It counts listeners, carries messages to the processes whose clients listen, and tells the other
 // nodes what its own clients listen to. It also tells those processes whose clients cache keys when these change.
 //
-// A message travels in a record, and Deliveries sends it when that is committed [messages-kept]. Below
-// kDeliveryVersion, a plain PUBLISH makes no record, and every message is sent only once.
+// A message travels in a record, and Deliveries sends it when that is committed [messages-kept].
 //
 // Thread-safety: none; one owner. What the constructor gets is not owned and outlives it.
 #pragma once
@@ -51,19 +50,14 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   void link_closed(ConnId link);
 
   [[nodiscard]] MessageCarrier& carrier() { return deliveries_; }
-  // Whether the command needs the head of a slot, because it may make a record.
-  [[nodiscard]] bool needs_head(const protocol::CommandSpec& command) const {
-    return protocol::publishes(command) && deliveries_.keeps_messages();
-  }
   // The slot for the messages of this node's own clients. It stays the same while the cluster map has this node as its
   // head, which keeps them in order. Returns nullopt if this node heads no slot.
   [[nodiscard]] std::optional<Slot> own_slot();
-  // Runs and answers PUBLISH, SPUBLISH or PUBSUB. REQUIRES: if it needs_head(), this node serves as the head of its
+  // Runs and answers PUBLISH, SPUBLISH or PUBSUB. REQUIRES: if it publishes, this node serves as the head of its
   // slot, and it has at most kCopiedBytesMax.
   void run(const Execution& request);
   // Publishes the messages of an own client's script on Raft locks, and then passes the reply on [lock-messages].
   void publish_before(std::span<protocol::SlotMessage> messages, const Destination& to, std::string_view reply);
-  void release(Slot slot, const Destination& to, std::string_view encoded) override;
   [[nodiscard]] int64_t listeners(std::string_view channel, bool sharded) override;
   [[nodiscard]] bool takes_all() const override { return listeners_.any_unlinked(); }
   [[nodiscard]] bool wants_event(std::string_view channel) override;
@@ -95,19 +89,13 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
     Micros at = 0;
     Sequence needs = 0;  // published_after_ when the listeners came
   };
-  struct LateAnswer {
-    Micros at = 0;
-    Slot slot = 0;
-    Destination to;
-    std::string reply;
-  };
   void on_listeners(Incarnation from, ConnId via, const protocol::Listeners& told);
   void publish(const Execution& request);
   void send_once(const protocol::Published& message, const Listeners::Audience& audience);
   void describe(const Execution& request, protocol::ReplyWriter& reply) const;  // PUBSUB
   void know(ConnId link, const protocol::Listeners& told, Incarnation from);
   [[nodiscard]] Micros free_at(const protocol::Listeners& told, Incarnation from);
-  void send_late_answers();
+  void confirm_listeners();
   [[nodiscard]] bool is_uncommitted(Sequence record) const;  // of kUnshardedSlot
   void tell_invalidations();
 
@@ -122,7 +110,6 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   Invalidations invalidations_;
   ChannelLeases leases_;
   std::vector<Known> known_;  // those of one link in their order
-  std::vector<LateAnswer> late_answers_;
   // The last record of kUnshardedSlot that was uncommitted when a message was published there [messages-in-line].
   Sequence published_after_ = 0;
   std::deque<std::pair<uint64_t, Sequence>> own_needs_;  // the same as Known::needs, by version of the own listeners

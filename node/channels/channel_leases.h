@@ -31,9 +31,8 @@ class ChannelLeases {
   // process has got a lease.
   [[nodiscard]] bool published(protocol::ChannelKind kind, std::string_view channel, Incarnation process, bool alone,
                                Micros now);
-  // The end of the last lease that another process than `process` has had on the channel; 0 for none.
-  [[nodiscard]] Micros held_until(protocol::ChannelKind kind, std::string_view channel, Incarnation process) const;
-  // The same for all channels that `process` has begun to listen to.
+  // The end of the last lease that another process has had on the channels that `process` has begun to listen to; 0
+  // for none.
   [[nodiscard]] Micros held_until(const protocol::Listeners& told, Incarnation process) const;
 
  private:
@@ -50,6 +49,7 @@ class ChannelLeases {
   };
 
   [[nodiscard]] static Publisher* find_or_add(Channels& channels, std::string_view channel, Micros now);
+  [[nodiscard]] Micros held_until(protocol::ChannelKind kind, std::string_view channel, Incarnation process) const;
 
   std::array<Channels, protocol::kChannelKinds> channels_;
   Micros newest_until_ = 0;  // the end of the last lease on any channel

@@ -4,8 +4,6 @@
 
 namespace chainring::node {
 
-bool Deliveries::keeps_messages() const { return view_.version.current() >= kDeliveryVersion; }
-
 std::vector<protocol::Addressee> Deliveries::addressees(protocol::ChannelKind kind, std::string_view channel) {
   return addressees(listeners_.audience(kind, channel, view_.now.mono));
 }
@@ -92,7 +90,7 @@ std::vector<Incarnation> Deliveries::awaited(Slot slot, Sequence record, const D
 }
 
 std::vector<protocol::TransactionId> Deliveries::large_changes(Slot slot) const {
-  if (listeners_.empty() || !keeps_messages()) return {};
+  if (listeners_.empty()) return {};
   const auto decided = store_.prepared.decisions().find(slot);
   if (decided == store_.prepared.decisions().end()) return {};
   std::vector<protocol::TransactionId> changes;

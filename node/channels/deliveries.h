@@ -36,7 +36,6 @@ class Deliveries final : public MessageCarrier {
         listeners_(listeners),
         own_(own) {}
 
-  [[nodiscard]] bool keeps_messages() const override;
   [[nodiscard]] std::vector<protocol::Addressee> addressees(protocol::ChannelKind kind,
                                                             std::string_view channel) override;
   [[nodiscard]] std::vector<protocol::Addressee> addressees(const Listeners::Audience& audience) const;

@@ -272,16 +272,10 @@ uint64_t AppendLog::waiting_max() const {
   return std::min(waiting_bytes_max_, std::max(budget, kWaitingBytesMin));
 }
 
-// The previous release has to read the log for as long as the cluster may go back to it [log-format].
-uint32_t AppendLog::format_to_write() const {
-  return view_.version.current() >= kDeliveryVersion ? kLogFormat : kFirstLogFormat;
-}
-
 void AppendLog::open() {
   if (!writer_)
     writer_.emplace(*disk_, LogFileName{view_.identity.id, view_.identity.cluster_id, view_.identity.incarnation});
   writer_->set_reserve(budget_.reserve());
-  writer_->set_format(format_to_write());
   forget_ancestors();
   writer_->open(store_.memory.plain_bytes(), view_.now.mono);
   set_writing(true);
@@ -339,7 +333,7 @@ void AppendLog::write_file_start() {
 // The limit is a little too high, so that it seldom has to be raised.
 void AppendLog::state_memory() {
   const uint64_t bytes = store_.memory.level() + store_.memory.saved_bytes();
-  if (bytes <= stated_memory_ || writer_->format() == kFirstLogFormat) return;
+  if (bytes <= stated_memory_) return;
   stated_memory_ = bytes + bytes / 64;
   append_item(writer_->items(), LogItemType::memory, 0, stated_memory_);
 }
@@ -356,11 +350,6 @@ void AppendLog::write_out() {
   }
   if (writer_->unsynced_bytes() < waiting_max() / kBrakeParts) longest_record_bytes_ = 0;
   if (writer_->file_bytes() >= kLogFileBytes) begin_file();
-  if (writer_->format() < format_to_write()) {
-    writer_->set_format(format_to_write());
-    begin_file();
-    follow_slots();  // writes their positions
-  }
   const bool is_awaited = awaited_ != 0 && writer_->syncing_since() == kNever;
   if (is_awaited || writer_->bytes_since_sync() >= waiting_max() / kSyncParts) sync();
   if (view_.now.mono >= flush_at_ || writer_->unflushed_bytes() >= kBatchBytes) writer_->flush(time_);

@@ -54,9 +54,8 @@ class AppendLog final : private ChainLog {
   [[nodiscard]] Micros next_tick() const;
 
   [[nodiscard]] bool has_begun() const { return has_begun_; }  // it knows whether it is switched on
-  // Whether it is being written, in the format that has positions and inherited copies.
-  [[nodiscard]] bool has_positions() const { return is_writing() && writer_->format() != kFirstLogFormat; }
-  // The next three REQUIRE has_positions().
+  using ChainLog::is_writing;
+  // The next three REQUIRE is_writing().
   // Later jobs of the disk find all that was written so far in its files, and synced.
   void sync();
   // The files with the records of this last period. Later jobs of the disk can read them.
@@ -142,7 +141,6 @@ class AppendLog final : private ChainLog {
   void stop_writing();
   void give_up(std::string why);
   void write_out();
-  [[nodiscard]] uint32_t format_to_write() const;
   void forget_ancestors();
   void state_memory();
   void write_file_start();

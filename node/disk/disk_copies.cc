@@ -425,7 +425,7 @@ std::string DiskCopies::read_slots(LogSurvey& survey, const LogLoading::Wanted& 
     store_.prepared.read_notes_of(one.slot);
     // If other nodes have the slot, the old log has to be free to go from a tight disk [log-inherits].
     const bool makes_room = wanted.has_other_source && budget_.is_tight();
-    if (!one.span || files.empty() || !append_log_.has_positions() || makes_room) return true;
+    if (!one.span || files.empty() || !append_log_.is_writing() || makes_room) return true;
     const Millis ends_at = std::max<Millis>(1, std::min({log.run_of(one.slot)->until, log.ends_at, wanted.until}));
     const LogInheritance from{log.writer, names.front().number, names.back().number, *one.span};
     append_log_.inherit({one.slot, from, one.copy_bytes, marks, wanted.has_other_source ? ends_at : 0}, files);
@@ -443,9 +443,7 @@ std::string DiskCopies::read_slots(LogSurvey& survey, const LogLoading::Wanted& 
 
 // A process that was killed leaves the end of its log in the kernel's memory. Returns nothing after a failure.
 LogWriter::InheritedFiles DiskCopies::sync_files(std::span<const LogFileName> files) {
-  if (view_.version.current() < kDeliveryVersion ||
-      files.back().number - files.front().number >= LogInheritance::kFilesMax)
-    return {};
+  if (files.back().number - files.front().number >= LogInheritance::kFilesMax) return {};
   const auto sizes = std::make_shared<LogWriter::InheritedFiles>();
   const Status synced = fiber_.run([sizes, names = std::vector(files.begin(), files.end())](Disk& disk) {
     for (const LogFileName& name : names) {

@@ -29,7 +29,7 @@ void LogCopier::inherit(Slot slot, const LogInheritance& from, uint64_t bytes, u
 
 void LogCopier::write_position(Slot slot) {
   const SlotState& state = chains_.state(slot);
-  has_position_[slot] = writer_.format() != kFirstLogFormat && state.has_position();
+  has_position_[slot] = state.has_position();
   if (has_position_[slot]) append_item(writer_.items(), LogItemType::position, slot, state.last_position());
 }
 
@@ -94,7 +94,7 @@ bool LogCopier::copy_piece(Slot slot, uint64_t marks) {
   if (is_new) append_item(writer_.items(), LogItemType::copy_begin, slot);
   ops_.clear();
   if (std::exchange(dictionaries_file_, writer_.file_number()) != writer_.file_number()) dictionaries_ = {};
-  if (writer_.format() != kFirstLogFormat) at->second.cursor.dictionaries = &dictionaries_;
+  at->second.cursor.dictionaries = &dictionaries_;
   chains_.content().copy_out(slot, at->second.cursor, CopySource::kPartBytes, ops_);
   for (const std::string& content : dictionaries_.take_unsent())
     append_item(writer_.items(), LogItemType::dictionary, 0, content);

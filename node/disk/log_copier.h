@@ -64,7 +64,6 @@ class LogCopier {
   };
 
   [[nodiscard]] RecordEpochs epochs_of(const protocol::RecordHead& head) const {
-    if (writer_.format() == kFirstLogFormat) return {};
     const SlotState& state = chains_.state(head.slot);
     return {head.kind == protocol::RecordKind::levelling ? state.epoch : head.epoch,
             state.position_at(head.sequence - 1).epoch};

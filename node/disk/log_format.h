@@ -20,7 +20,7 @@
 //   9 outdated    the time of keys (i64) at which the slot's chain went on without the node; 0: it has caught up
 //  10 sealed      the id of a seal (u64); the log has all records of the node's slots under that seal
 //
-// Format 2 is written from kDeliveryVersion on, and adds:
+// Releases up to 0.5.0 wrote format 1. Format 2 adds:
 //
 //  11 dated       varints: the epoch in which a record was made, and by how much that of the slot's previous record is
 //                 lower. The fields of type 1 follow [logged-positions].

@@ -62,7 +62,7 @@ void LogWriter::create_file(uint64_t room, Micros now) {
   files_.push_back({name_.number, 0});
   file_begins_at_ = flushed_;
   Submitted& submitted =
-      submit([head = LogFileHead{format_, name_, flushed_}, needed = room + reserve_](Disk& disk, Stream& stream) {
+      submit([head = LogFileHead{kLogFormat, name_, flushed_}, needed = room + reserve_](Disk& disk, Stream& stream) {
         if (Status fits = check_room(disk, needed); !fits.ok()) return fits;
         Result<std::unique_ptr<DiskFile>> file = disk.open(head.name.text());
         if (!file) return file.status();

@@ -19,9 +19,6 @@ class LogWriter {
 
   // A write fails rather than leave less than this free [disk-budget].
   void set_reserve(uint64_t bytes) { reserve_ = bytes; }
-  // The format of the files that begin from now on.
-  void set_format(uint32_t format) { format_ = format; }
-  [[nodiscard]] uint32_t format() const { return format_; }
   // Begins a file after a gap. It fails unless the disk has `room`. REQUIRES: it is not open.
   void open(uint64_t room, Micros now);
   // Drops the items that were not flushed, and writes nothing more.
@@ -85,7 +82,6 @@ class LogWriter {
 
   BackgroundDisk& disk_;
   LogFileName name_;
-  uint32_t format_ = kFirstLogFormat;
   uint64_t reserve_ = 0;
   std::shared_ptr<Stream> stream_;  // while it is open
   std::string batch_;               // begins with room for kBatchHeadBytes while it is open

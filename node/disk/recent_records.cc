@@ -82,7 +82,7 @@ Millis RecentRecords::period() const {
 
 void RecentRecords::follow_table() {
   constexpr size_t kUnreadLogsMax = 8;
-  if (backlog_.take_crash() && append_log_.has_positions() && unread_.size() < kUnreadLogsMax) {
+  if (backlog_.take_crash() && append_log_.is_writing() && unread_.size() < kUnreadLogsMax) {
     unread_.push_back(append_log_.last_records(period()));
     for (const auto& [writer, log] : loaded_) unread_.push_back(log);
     backlog_.set_filling(true);

@@ -47,11 +47,11 @@ DiskCopies::Reload DiskCopies::when_to_reload(Slot slot) const {
 // Returns whether the old logs have to stay for now.
 bool DiskCopies::plan_reload() {
   if (!append_log_.has_begun()) return true;
-  if (append_log_.has_positions() && !has_surveyed_) {
+  if (append_log_.is_writing() && !has_surveyed_) {
     begin(&DiskCopies::survey);
     return true;
   }
-  const LogSurvey* const log = append_log_.has_positions() ? newest_log() : nullptr;
+  const LogSurvey* const log = append_log_.is_writing() ? newest_log() : nullptr;
   if (log == nullptr || !log->has_rules_from(protocol::kNoCut, view_.table.stored_rules())) {
     give_up_reload();
     return false;

@@ -129,9 +129,9 @@ struct Origin {
 };
 
 // Hears at the head which keys are read by clients that cache them, which keys change, and what scripts do.
-// Below kDeliveryVersion, its release() gets the messages of records, as an encoded protocol::Published.
-class KeyObserver : public ReplyReceiver {
+class KeyObserver {
  public:
+  virtual ~KeyObserver() = default;
   // Whether it wants to hear of changes.
   [[nodiscard]] virtual bool observes() const = 0;
   // `hashes`: of the keys, by engine::Database::hash_of().

@@ -193,8 +193,7 @@ bool TraceKeeper::is_still_needed(std::string_view name) {
   }
   if (now < known.ask_at && known.asked_under == epoch) return true;
   if (!is_new || trace->is_fallback()) {  // the fallback of a new arrival note cannot be gone yet
-    const bool may_ask =
-        view_.version.current() >= kDeliveryVersion && is_settled(view_.table, known.other_slot, epoch);
+    const bool may_ask = is_settled(view_.table, known.other_slot, epoch);
     const std::optional<ConnId> link = may_ask ? messenger_.link_to(known.other_slot) : std::nullopt;
     if (!link) return true;
     queries_[*link].names.emplace_back(name);

@@ -98,7 +98,7 @@ void DirectClients::request(const session::ClientRequest& asked) {
   if (asked.names_client) request.client = asked.ticket.client;
   if (asked.blocks) request.waiter = asked.ticket.client;
   if (command.routing == Routing::channel)
-    return channels_.needs_head(command) ? requests_.submit(request) : requests_.run_on_channels(request);
+    return protocol::publishes(command) ? requests_.submit(request) : requests_.run_on_channels(request);
   if (command.id == CommandId::script_kill || command.id == CommandId::function_kill) {
     const size_t killed = requests_.kill_scripts(protocol::kAllSlots, command.id == CommandId::function_kill);
     return killed > 0 ? complete(asked.ticket, "+OK\r\n") : refuse(request, protocol::errors::kNotBusy);
@@ -253,8 +253,7 @@ bool DirectClients::find_slot(Request& request) {
   if (*found.place == kLocks) {
     session::ClientRequest forwarded{request.to.ticket, request.command,    request.args, request.payload, request.db,
                                      request.resp,      request.to.came_at, false,        written_};
-    forwarded.tracks =
-        request.tracks && clients_.tracking().track_locks(request.to.ticket, *request.command, view_.version.current());
+    forwarded.tracks = request.tracks && clients_.tracking().track_locks(request.to.ticket, *request.command);
     leader_.forward(forwarded);
     return false;
   }

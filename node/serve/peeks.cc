@@ -8,8 +8,7 @@ bool Peeks::reads_large_key(const Execution& request) const {
   if (!store_.arrivals.any_large() || request.command == nullptr || request.waiter != 0 || request.tracks) return false;
   const protocol::CommandSpec& command = *request.command;
   return protocol::reads_named_keys(command) && engine::Database::runs(command.id) &&
-         only_key_of(command, request.args) == 1 && view_.version.current() >= kDeliveryVersion &&
-         store_.chains().heads(request.slot, 0) &&
+         only_key_of(command, request.args) == 1 && store_.chains().heads(request.slot, 0) &&
          store_.arrivals.is_large(request.slot, store_.database()->hash_of(request.args[1]));
 }
 

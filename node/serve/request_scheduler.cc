@@ -263,7 +263,7 @@ std::optional<uint64_t> RequestScheduler::line_up(const Request& request) {
     note_visit();
   }
   if (command.routing == protocol::Routing::channel) {
-    if (channels_.needs_head(command)) {
+    if (protocol::publishes(command)) {
       if (request.bytes > kCopiedBytesMax) return execute(request, in_turn);  // [long-elements]
       if (const auto ticket = in_turn ? std::nullopt : line_up(request)) return in_line_at(request.slot, *ticket);
     }

@@ -143,7 +143,7 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_
 bool RouterRequests::refuse_too_large(const Request& request) {
   const size_t bytes = protocol::declared_parsed_bytes(request.payload, request.has(protocol::kRequestTransaction));
   const std::string error =
-      protocol::size_refusal({.parsed_bytes = bytes}, view_.settings.memory_budget().transactions, kWireVersion);
+      protocol::size_refusal({.parsed_bytes = bytes}, view_.settings.memory_budget().transactions);
   if (error.empty()) return false;
   request.has(protocol::kRequestResent) ? send_back(request, ReplyStatus::expired) : refuse(request, error);
   return true;

@@ -33,7 +33,6 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
     record.time = time;
     record.key_hashes = key_hashes;
     record.reply = requested.number != 0 ? text : std::string_view();
-    record.sends_long_reply = is_long && version_.current() >= kDeliveryVersion;
     record.ops = ops.slots()[0].bytes;
     std::shared_ptr<const std::string> long_ops;
     if (record.ops.size() > kCopiedOpsBytesMax || !ops.borrowed().empty()) [[unlikely]]
@@ -60,7 +59,8 @@ void Committer::settle(const RequestContext& requested, Millis time, engine::Ops
 // Spare capacity would stay alive with the record, without counting as uncommitted [memory-backpressure].
 [[gnu::noinline]] std::shared_ptr<const std::string> Committer::take_long_ops(engine::Ops& ops, LocalRecord& record) {
   std::optional<std::string> bytes;
-  if (ops.borrowed().size() > kCopiedOpsBytesMax && !record.sends_long_reply && chains_.takes_value_apart(record.slot))
+  if (ops.borrowed().size() > kCopiedOpsBytesMax && record.reply.size() <= kCopiedReplyBytesMax &&
+      chains_.takes_value_apart(record.slot))
     bytes = ops.before_borrowed();
   if (bytes) {
     record.value = ops.borrowed();
@@ -244,7 +244,7 @@ void Committer::publish(const RequestContext& requested, std::span<protocol::Slo
 }
 
 RecordMessages Committer::messages_in(Slot slot, std::string_view ops) const {
-  RecordMessages messages(carrier_, slot, {chains_.epoch(slot), chains_.applied(slot) + 1});
+  RecordMessages messages(carrier_, {chains_.epoch(slot), chains_.applied(slot) + 1});
   messages.add_ops(ops, database_->unstaged());
   return messages;
 }
@@ -264,8 +264,6 @@ Sequence Committer::append_with(RecordMessages messages, LocalRecord& record, st
   const Sequence sequence = append(record, changes, by);
   record.messages = nullptr;
   if (!kept.empty()) carry_when(record.slot, sequence, {.is_message = true}, {});
-  for (std::string& message : messages.take_unkept())
-    reply_when(record.slot, sequence, {.receiver = observer_, .is_message = true}, message);
   return sequence;
 }
 

@@ -15,9 +15,8 @@ namespace chainring::node {
 
 class Committer {
  public:
-  Committer(DatabaseRef database, Chains& chains, Watches& watches, BlockingCommands& blocking,
-            const ClusterVersion& version)
-      : database_(database), chains_(chains), watches_(watches), blocking_(blocking), version_(version) {}
+  Committer(DatabaseRef database, Chains& chains, Watches& watches, BlockingCommands& blocking)
+      : database_(database), chains_(chains), watches_(watches), blocking_(blocking) {}
   // `audience` counts the listeners of channels. `observer` is notified of reads, changes and messages. Not owned.
   void use_listeners(engine::Audience& audience, KeyObserver& observer, MessageCarrier& carrier) {
     carrier_ = &carrier;
@@ -44,8 +43,7 @@ class Committer {
   Sequence append(Slot slot, Millis now, std::string_view ops, std::span<const uint64_t> key_hashes);
   // The same for ops that drop keys which have expired or are evicted. Listeners hear of the event.
   void append_removals(const engine::Ops& ops, Millis now, KeyspaceEvent event);
-  // Makes a record of messages alone, and answers the request if that has a receiver [messages-kept]. REQUIRES:
-  // MessageCarrier::keeps_messages().
+  // Makes a record of messages alone, and answers the request if that has a receiver [messages-kept].
   void publish(const RequestContext& requested, std::span<protocol::SlotMessage> messages, std::string_view reply);
   [[nodiscard]] std::vector<uint64_t> keys_of(std::string_view ops) const;
 
@@ -94,7 +92,6 @@ class Committer {
   Chains& chains_;
   Watches& watches_;
   BlockingCommands& blocking_;
-  const ClusterVersion& version_;
   engine::Audience* audience_ = nullptr;
   KeyObserver* observer_ = nullptr;
   MessageCarrier* carrier_ = nullptr;

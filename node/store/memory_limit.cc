@@ -208,16 +208,14 @@ bool MemoryLimit::wants_compression() const { return may_compress() && level() >
 
 void MemoryLimit::update_compression(bool gets_moved_keys) {
   if (!database_) return;
-  const bool learns = chains_.learner().learns();
-  const bool gets_plain_copies = learns && database_->store().version().current() < kDeliveryVersion;
   const CompressionChoice choice = choose_compression({.max = max_,
                                                        .used = used_bytes(),
                                                        .level = load_ ? level() : 0,
                                                        .is_allowed = allows_compression(),
                                                        .evicts = evicts(),
                                                        .has_compressed = saved_bytes() > 0,
-                                                       .learns = learns,
-                                                       .gets_expanded_values = gets_moved_keys || gets_plain_copies,
+                                                       .learns = chains_.learner().learns(),
+                                                       .gets_expanded_values = gets_moved_keys,
                                                        .load = load_});
   database_->store().reshaper().fit_dictionary(max_);
   database_->set_compression(choice.compresses_new, choice.expands, choice.compresses_all);

@@ -6,10 +6,6 @@ void RecordMessages::add(protocol::SlotMessage message) {
   if (carrier_ == nullptr) return;
   if (message.addressees.empty()) message.addressees = carrier_->addressees(message.head.kind, message.channel);
   if (message.addressees.empty()) return;
-  if (!carrier_->keeps_messages()) {
-    unkept_.push_back(encode(protocol::Published{message.head.kind, message.channel, message.text, 0, slot_}));
-    return;
-  }
   if (message.op != 0) message.channel = message.text = {};
   const size_t bytes = kept_.size() + message.channel.size() + message.text.size();
   if (!left_out_.empty() || bytes > protocol::kRecordMessagesBytesMax) {

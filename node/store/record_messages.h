@@ -14,8 +14,6 @@ namespace chainring::node {
 class MessageCarrier {
  public:
   virtual ~MessageCarrier() = default;
-  // Whether the cluster version lets records carry addressees.
-  [[nodiscard]] virtual bool keeps_messages() const = 0;
   [[nodiscard]] virtual std::vector<protocol::Addressee> addressees(protocol::ChannelKind kind,
                                                                     std::string_view channel) = 0;
   // Whether the slot is applying a decided change in chunks, whose messages somebody may hear [short-records].
@@ -28,8 +26,7 @@ class MessageCarrier {
 class RecordMessages {
  public:
   // `carrier` is not owned; with nullptr nobody listens. `first` is the id of the record's first message.
-  RecordMessages(MessageCarrier* carrier, Slot slot, protocol::MessageId first)
-      : carrier_(carrier), slot_(slot), next_(first) {}
+  RecordMessages(MessageCarrier* carrier, protocol::MessageId first) : carrier_(carrier), next_(first) {}
 
   // Finds the addressees, unless the message has some. A message that nobody listens to is left out.
   void add(protocol::SlotMessage message);
@@ -38,16 +35,12 @@ class RecordMessages {
 
   // What the record carries. Call it once.
   [[nodiscard]] std::string take_kept();
-  // At an older cluster version, the record carries nothing, and each message is an encoded protocol::Published.
-  [[nodiscard]] std::vector<std::string> take_unkept() { return std::move(unkept_); }
 
  private:
   MessageCarrier* const carrier_;
-  const Slot slot_;
   protocol::MessageId next_;
   std::string kept_;
   std::map<Incarnation, protocol::Addressee> left_out_;
-  std::vector<std::string> unkept_;
 };
 
 }  // namespace chainring::node

@@ -59,8 +59,7 @@ uint64_t bytes_of(std::span<const std::string_view> args) {
   return bytes;
 }
 
-Store::Store(Random& random, const ClusterVersion& version)
-    : random_(random), version_(version), chains_(*this, version) {}
+Store::Store(Random& random, const ClusterVersion& version) : random_(random), version_(version), chains_(*this) {}
 Store::~Store() = default;
 
 Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t lease_number) {

@@ -199,7 +199,7 @@ class Store final : private ChainObserver {
   FallbackAudit fallback_audit;
   std::optional<ProvisionalChanges> provisional;  // once there is a database()
   std::unique_ptr<Usage> usage;                   // the same
-  Committer committer{database_, chains_, watches, blocking, version_};
+  Committer committer{database_, chains_, watches, blocking};
   PreparedWrites prepared{database_, chains_, locks_, committer};
   MemoryLimit memory{database_, chains_, committer};
   Eviction eviction{database_, chains_, locks_, busy, committer, memory, usage, random_};

@@ -97,11 +97,10 @@ class Attempt {
   }
   // The key's slot, or protocol::kLockPart. The key is known from now on. Call fetch_keys() before a step on it.
   Slot locate(std::string_view key);
-  [[nodiscard]] WireVersion cluster_version() const { return view_.version.current(); }
   [[nodiscard]] size_t travelling_piece_bytes() const { return store_.prepared.travelling_piece_bytes(); }
   [[nodiscard]] std::string name_draft() { return draft_name(id_, ++last_ticket_); }
   // Its claims wait for no flush. The attempt then fails at the first step in a database that is being flushed.
-  void pass_flushes() { passes_flushes_ = cluster_version() >= kDeliveryVersion; }
+  void pass_flushes() { passes_flushes_ = true; }
   // Every locked key ends the attempt, also where the order of the slots would allow it to wait.
   void never_wait() { may_wait_ = false; }
   [[nodiscard]] Moves& moves() { return moves_; }

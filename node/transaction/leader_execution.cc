@@ -69,8 +69,7 @@ void TransactionLeader::locate_keys(Attempt& attempt, Running& member) {
   attempt.add_member(member.known, member.request);
   if (member.purpose == Purpose::peek || member.purpose == Purpose::short_peek) return;
   const bool is_alone = member.transaction->commands.size() == 1 && member.transaction->marks.empty();
-  if (is_alone && attempt.cluster_version() >= kDeliveryVersion)
-    member.known.spared = spared_databases(member.transaction->commands.front());
+  if (is_alone) member.known.spared = spared_databases(member.transaction->commands.front());
   std::vector<size_t> positions;
   for (const protocol::QueuedCommand& command : member.transaction->commands) {
     if (command.db >= engine::kDatabaseCount)

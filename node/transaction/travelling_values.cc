@@ -39,8 +39,7 @@ protocol::Step step_on(const PlannedCommand& command, Kind kind, const Location&
   protocol::Step step = command.step(kind, at.slot, {at.key});
   if (kind != Kind::look && kind != Kind::find) step.args.push_back(argument);
   step.db = at.db;
-  if (engine::uses_trace(kind) || (kind == Kind::find && command.attempt.cluster_version() >= kDeliveryVersion))
-    step.hashes = {command.inputs.table.trace_era(at.key)};
+  if (engine::uses_trace(kind) || kind == Kind::find) step.hashes = {command.inputs.table.trace_era(at.key)};
   return step;
 }
 
@@ -70,8 +69,7 @@ void write_piece(const PlannedCommand& command, const Transfer& value, const eng
     attempt.post(std::move(step));
   };
   const bool is_replicated = value.to.slot != protocol::kLockPart && value.to.db != engine::kGuestDatabase;
-  if (is_first && !piece.next.empty() && is_replicated && attempt.cluster_version() >= kDeliveryVersion)
-    draft = attempt.name_draft();
+  if (is_first && !piece.next.empty() && is_replicated) draft = attempt.name_draft();
   if (is_first || !piece.ops.empty()) post(draft.empty() ? Kind::write : Kind::draft);
   if (piece.next.empty() && !draft.empty()) post(Kind::adopt);
 }
@@ -271,9 +269,7 @@ void fetch_keys(const PlannedCommand& command, Purpose purpose) {
   if (moves.due.empty()) return;
   std::vector<Attempt::Moves::Key> keys = std::exchange(moves.due, {});
   const PlannedCommand fetch{command.inputs, attempt, command.spec, {}, 0, command.resp, false, command.in_script};
-  const bool is_upgraded = attempt.cluster_version() >= kDeliveryVersion;
-  if (purpose == Purpose::sweep && is_upgraded) keys = move_together(fetch, keys);
-  const uint16_t options = is_upgraded ? protocol::Step::kFetches : 0;
+  if (purpose == Purpose::sweep) keys = move_together(fetch, keys);
   const auto is_large = [&](const engine::FoundKey& found) { return found.bytes > attempt.travelling_piece_bytes(); };
   std::vector<Location> places;
   for (const Attempt::Moves::Key& key : keys) {
@@ -293,7 +289,7 @@ void fetch_keys(const PlannedCommand& command, Purpose purpose) {
     }
     const auto has_arrived_in = [&](uint8_t db) { return std::ranges::count(arrived, db, &engine::FoundKey::db) != 0; };
     const bool has_note = has_arrived_in(engine::kArrivalDatabase);
-    const bool leaves_traces = is_upgraded && has_logs(fetch.inputs.table, key.from);
+    const bool leaves_traces = has_logs(fetch.inputs.table, key.from);
     // A crash may bring back a key that the previous slot has just deleted [absence-is-noted].
     bool needs_note = leaves_traces && arrived.empty();
     for (const engine::FoundKey& found : left_behind) {
@@ -301,8 +297,11 @@ void fetch_keys(const PlannedCommand& command, Purpose purpose) {
       const auto db = static_cast<uint8_t>(found.db % engine::FoundKey::kFallback);
       const Location source{key.from, db, key.name};
       if (!has_note && !has_arrived_in(db))
-        transfers.push_back(
-            {source, {key.to, db, key.name}, found.bytes, is_fallback ? Kind::read_fallback : Kind::read, options});
+        transfers.push_back({source,
+                             {key.to, db, key.name},
+                             found.bytes,
+                             is_fallback ? Kind::read_fallback : Kind::read,
+                             protocol::Step::kFetches});
       needs_note = is_fallback || leaves_traces;
       if (is_fallback) continue;
       last_steps.emplace_back(leaves_traces ? Kind::keep_fallback : Kind::write, source);

@@ -86,9 +86,7 @@ class KeyspaceWalk {
     step.last = at >= kSlotCount || has_one_slot_ ? slot : last_of_head(slot);
     step.resp = protocol::RespVersion::resp2;
     if (const uint64_t era = command_.inputs.table.era(); era != 0 && at < kSlotCount) step.hashes = {era};
-    if (at < kSlotCount && engine::has_pages(command_.spec.id) &&
-        command_.attempt.cluster_version() >= kDeliveryVersion)
-      step.hashes = {command_.inputs.table.era(), position};
+    if (at < kSlotCount && engine::has_pages(command_.spec.id)) step.hashes = {command_.inputs.table.era(), position};
     return step;
   }
 

@@ -1,4 +1,4 @@
-// How a router takes a backup from the heads (docs/design/backups.md). All of it exists from kDeliveryVersion on.
+// How a router takes a backup from the heads (docs/design/backups.md).
 // A router has one request of an attempt in flight at each node, and all of them use one link.
 //
 // Thread-safety: plain values. Lifetime of the views: that of the decoded bytes.

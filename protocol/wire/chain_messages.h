@@ -142,7 +142,7 @@ struct KeptSlot {
 };
 struct Learn {
   std::vector<LearnRun> runs;
-  // Those of these slots of which the learner has a copy already; ascending. From kDeliveryVersion on, a copy that
+  // Those of these slots of which the learner has a copy already; ascending. A copy that
   // follows the tail is named only in the first request on a link.
   std::vector<KeptSlot> kept = {};
   void fields(auto& a) { a(runs, kept); }
@@ -155,15 +155,15 @@ struct CatchUp {
   Epoch epoch = 0;  // of the chain whose tail sends it
   uint64_t stream = 0;
   SlotPosition after;
-  bool ends = false;  // before kDeliveryVersion, this takes the place of a CopyEnd
-  void fields(auto& a) { a(slot, epoch, stream, after, ends); }
+  bool unused = false;  // wire version 35 has this byte
+  void fields(auto& a) { a(slot, epoch, stream, after, unused); }
 };
 
 // The copy of a slot, from its tail to a learner [copy-stream]: parts 0, 1, 2 ... of a stream, then a CopyEnd. Each
 // part is followed by ops that recreate keys as they were when the part was sent. Part 0 begins the slot anew: the
 // learner drops all that it holds of the slot.
 struct CopyPart {
-  // From kDeliveryVersion on, a part of this stream is followed by a dictionary for all slots [copied-as-stored].
+  // A part of this stream is followed by a dictionary for all slots [copied-as-stored].
   static constexpr uint64_t kDictionaryStream = 0;
 
   Slot slot = 0;
@@ -197,7 +197,7 @@ struct SlotSummary {
 };
 
 // Ends a copy: the learner now holds the slot as of record `sequence`, and the records after it follow.
-// From kDeliveryVersion on, it also ends a catch-up. Its `part` is 0 then.
+// It also ends a catch-up. Its `part` is 0 then.
 struct CopyEnd {
   Slot slot = 0;
   Epoch epoch = 0;

@@ -46,12 +46,13 @@ struct ListenersKnown {
 // For how long a process may carry the messages of a channel by itself, from when it sent the one that got the lease.
 inline constexpr Micros kChannelLease = 10 * kMicrosPerMilli;
 
-// From a node to each process whose clients listen to the channel, or to a pattern that it matches.
+// A message for the clients that listen to the channel, or to a pattern that it matches. It travels in a Delivery. Only
+// a node that cannot make a record sends it in this form, once and without a number [lock-messages].
 struct Published {
   ChannelKind kind = ChannelKind::channel;  // or shard
   std::string_view channel;
   std::string_view message;
-  // The numbered write that published it [run-once]; number 0: it was part of a record, and is never sent twice.
+  // The numbered write that published it [run-once]; number 0: it was no plain PUBLISH of a router.
   Incarnation sender = 0;
   Slot slot = 0;
   uint64_t number = 0;

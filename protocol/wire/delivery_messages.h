@@ -1,5 +1,4 @@
-// The payloads by which a slot keeps Pub/Sub messages until the listening processes have them [messages-kept]. They
-// exist from wire version 35 on.
+// The payloads by which a slot keeps Pub/Sub messages until the listening processes have them [messages-kept].
 //
 // Thread-safety: plain values. Views in decoded messages point into the frame.
 #pragma once

@@ -71,7 +71,7 @@ enum class FrameType : uint16_t {
   ask_outcome = 45,   // part -> home: AskOutcome
   steps = 46,         // home -> part: Steps, then each Step
   step_results = 47,  // the other way: StepResults
-  // Traces of moved keys, from wire version 35 on: protocol/wire/move_messages.h.
+  // Traces of moved keys: protocol/wire/move_messages.h.
   trace_query = 48,   // head -> head: TraceQuery
   trace_answer = 49,  // the other way: TraceAnswer
   // Channels: protocol/wire/channel_messages.h.
@@ -81,7 +81,7 @@ enum class FrameType : uint16_t {
   invalidated = 53,      // node -> router: Invalidated
   between_routers = 54,  // router -> node -> other routers: BetweenRouters
   script_ran = 55,       // node -> router: ScriptRan
-  // Messages that slots keep, from wire version 35 on.
+  // Messages that slots keep.
   delivery = 56,          // head -> router or node: Delivery, then the text
   delivered_wanted = 57,  // node -> router or node: DeliveredWanted
   delivered = 58,         // router or node -> node: Delivered
@@ -119,7 +119,7 @@ enum class FrameType : uint16_t {
   large_ping = 86,  // node, router -> node: Ping, then padding
   large_pong = 87,  // the other way: Ping, then padding
   unheard = 88,     // node -> the side that connected: Unheard
-  // From wire version 35 on: protocol/wire/backup_messages.h.
+  // Backups: protocol/wire/backup_messages.h.
   backup_request = 89,  // router -> node: BackupRequest
   backup_reply = 90,    // the other way: BackupReply
 };

@@ -120,10 +120,7 @@ struct StoredBytes {
   bool has_kept_copies = false;         // the figures may include slots whose chains it has left [kept-copy]
 
   [[nodiscard]] uint64_t saved() const { return plain > all ? plain - all : 0; }  // by compression
-  void fields(auto& a) {
-    a(all, evictable, usable, kept, plain, kept_max);
-    if (a.version() >= kDeliveryVersion) a(largest, has_kept_copies);
-  }
+  void fields(auto& a) { a(all, evictable, usable, kept, plain, kept_max, largest, has_kept_copies); }
 };
 
 // At most a second old.

@@ -160,8 +160,7 @@ struct Grant {
   bool makes_room_first = false;  // the node may remove its outdated logs, if they fill its disk [superseded-logs-go]
   std::optional<BackupNews> backups = {};  // only for a router that knows less
   void fields(auto& a) {
-    a(member, sent_at, lease_us, wall_ms, generation, wants_logs, readiness, makes_room_first);
-    if (a.version() >= kDeliveryVersion) a(backups);
+    a(member, sent_at, lease_us, wall_ms, generation, wants_logs, readiness, makes_room_first, backups);
   }
 };
 
@@ -236,8 +235,7 @@ struct Subscribe {
 
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
-    a(sentinel_port, serves, sent_at, tls, unlinked_members, assignments, overload);
-    if (a.version() >= kDeliveryVersion) a(stops, backups);
+    a(sentinel_port, serves, sent_at, tls, unlinked_members, assignments, overload, stops, backups);
   }
 };
 
@@ -284,9 +282,8 @@ enum RequestFlag : uint16_t {
 inline constexpr uint16_t kOutcomeQuery = kRequestResent | kRequestAnyMember;
 
 // With kRequestSpans: an outage has failed an earlier request of the same pipeline, so the transaction leader does not
-// wait for a silent head [pipeline-fails-together]. Nodes of wire version 34 ignore it.
+// wait for a silent head [pipeline-fails-together].
 inline constexpr uint16_t kFailsFast = kRequestRing;
-// The next two need cluster version 35.
 // To a node: `client` serves only to let the request pass the waiting ones of other clients [clients-wait-apart].
 inline constexpr uint16_t kPassesOthers = kRequestAddressed;
 // On a plain FLUSHALL, FLUSHDB or SWAPDB: no other slot gets it, so it is misplaced unless this one has all keys.
@@ -394,7 +391,7 @@ struct MemoryState {
 // bytes follow.
 struct SlotsRequest {
   static constexpr uint16_t kHasEra = kRequestAddressed;  // a flag that has no other use in this message
-  static constexpr uint16_t kHasPage = kRequestWaits;     // the same, from kDeliveryVersion on
+  static constexpr uint16_t kHasPage = kRequestWaits;     // the same
   uint64_t id = 0;
   uint8_t db = 0;
   uint16_t flags = 0;
@@ -467,8 +464,7 @@ struct Probe {
   uint64_t state_bytes_max = UINT64_MAX;  // that its disk can hold [growth-refused]
   void fields(auto& a) {
     a(name, disk_id, founded, cluster_id, host, port, list, wall_ms, time_ms, secrets, ending, tls);
-    a(is_blank, sync_time, asked_at);
-    if (a.version() >= kDeliveryVersion) a(is_disk_full, state_bytes_max);
+    a(is_blank, sync_time, asked_at, is_disk_full, state_bytes_max);
   }
 };
 

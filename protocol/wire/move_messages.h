@@ -103,7 +103,7 @@ struct MoveEstimate {
 };
 
 // A head asks whether it may drop these traces (engine/change/move_trace.h). The receiver heads the other slots of
-// their keys [moved-keys-durable]. The query and its answer exist from kDeliveryVersion on.
+// their keys [moved-keys-durable].
 struct TraceQuery {
   std::vector<std::string> names;
   void fields(auto& a) { a(names); }

@@ -10,13 +10,9 @@
 namespace chainring::protocol {
 namespace {
 
-// A process rejects more than this if it does not speak kDeliveryVersion [new-behaviour-waits].
+// The limits of releases up to 0.5.0.
 constexpr size_t kEarlierArgsMax = size_t{1} << 20;
 constexpr size_t kEarlierCommandsMax = 65'536;
-
-std::string too_many_before_upgrade(size_t most, std::string_view what) {
-  return concat("ERR more than ", most, ' ', what, " are refused until `chainring upgrade finish` has run");
-}
 
 // It stops at the first malformed byte.
 size_t count_arguments(std::string_view commands) {
@@ -48,7 +44,7 @@ size_t declared_parsed_bytes(std::string_view payload, bool is_transaction) {
   return head.commands * kParsedCommandBytes + count_arguments(reader.rest()) * kParsedArgumentBytes;
 }
 
-std::string size_refusal(const RequestSize& size, int64_t budget, WireVersion version) {
+std::string size_refusal(const RequestSize& size, int64_t budget) {
   if (size.commands > 0 && size.bytes > kTransactionBytesMax)
     return concat("ERR a transaction may have at most ", kTransactionBytesMax, " bytes");
   // What earlier releases took is limited only by its bytes and by the budget.
@@ -56,11 +52,6 @@ std::string size_refusal(const RequestSize& size, int64_t budget, WireVersion ve
   if (is_beyond_earlier && size.parsed_bytes > kParsedBytesMax) {
     return concat("ERR a request or transaction may take at most ", kParsedBytesMax,
                   " bytes to parse; send fewer arguments or commands at once");
-  }
-  if (version < kDeliveryVersion) {
-    if (size.args > kEarlierArgsMax) return too_many_before_upgrade(kEarlierArgsMax, "arguments in a request");
-    if (size.commands > kEarlierCommandsMax)
-      return too_many_before_upgrade(kEarlierCommandsMax, "commands in a transaction");
   }
   if ((size.bytes + size.parsed_bytes) / 2 > static_cast<uint64_t>(budget))
     return "OOM there is too little memory for so many arguments or commands; the request was not executed";

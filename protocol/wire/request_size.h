@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/release.h"
 #include "protocol/command/command.h"
 
 namespace chainring::protocol {
@@ -28,6 +27,6 @@ struct RequestSize {
 
 // Returns the error for a request that is too large, or an empty text. `budget` is the part of the process's
 // MemoryBudget that pays for the request.
-[[nodiscard]] std::string size_refusal(const RequestSize& size, int64_t budget, WireVersion version);
+[[nodiscard]] std::string size_refusal(const RequestSize& size, int64_t budget);
 
 }  // namespace chainring::protocol

@@ -131,8 +131,7 @@ struct DiskReport {
   bool reloads = false;
   void fields(auto& a) {
     a(saves, lacks_room, ending, loading, slots_done, slots_total, left_ms, saved, copies, trouble, searched);
-    a(has_surveyed, loaded_for, is_stalled, maps);
-    if (a.version() >= kDeliveryVersion) a(reloads);
+    a(has_surveyed, loaded_for, is_stalled, maps, reloads);
   }
   friend bool operator==(const DiskReport&, const DiskReport&) = default;
 };

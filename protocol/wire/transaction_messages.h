@@ -48,12 +48,11 @@ struct Step {
     arguments = 9,
     guard = 10,  // LOCK GUARD, in `args`; only for kLockPart [lock-guard]
     find = 11,   // which databases have the key args[0], in its previous or its new slot [key-moves-once]
-    // The traces of the moved key args[0], from wire version 35 on [moved-keys-durable]. `hashes` has their era.
+    // The traces of the moved key args[0] [moved-keys-durable]. `hashes` has their era.
     // If it has that in `find`, the traces are found too.
     keep_fallback = 12,  // its value becomes a fallback
     read_fallback = 13,  // like `read`
     note_arrival = 14,   // it gets an arrival note
-    // The remaining kinds need wire version 35 too.
     // Small keys move together [sweeps-by-slot]. `hashes` has the era of each key's traces.
     leave = 15,   // the keys in `args` leave their previous slot; the reply has the ops of each, or none if it stays
     arrive = 16,  // `args` has each key and then its ops
@@ -80,7 +79,7 @@ struct Step {
   OnFull on_full = OnFull::goes_on;
   std::vector<uint64_t> hashes =
       {};  // by the cluster's seed; of locks, by key_hash(); of a walk, KeyMove::era unless 0, or the era and a page
-  // The last slot of a walk. Other kinds have their options here, which are 0 before wire version 35.
+  // The last slot of a walk. Other kinds have their options here.
   // - lock, lock_all and the run of a flush: a bit for each database that they leave alone [flush-locks-its-databases].
   // - Steps on travelling values: kFetches and kLeavesTraces.
   // - peek: the most bytes that its reply may have, or 0 for any number.
@@ -166,7 +165,7 @@ struct Vote {
 };
 
 // From home, which alone ends a lock that is a record [durable-vote]. It also ends all that the process keeps of the
-// attempt in memory. From wire version 35 on, a node gets a CutNumber after a commit, unless the number is 0. The
+// attempt in memory. A node gets a CutNumber after a commit, unless the number is 0. The
 // transaction belongs to the backups with a higher cut [backup-decided].
 struct Outcome {
   TransactionId id;

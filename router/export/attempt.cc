@@ -33,10 +33,9 @@ ExportAttempt::ExportAttempt(Services& services, const ExportOptions& options)
       generation_(services.table.message().generation),
       era_(services.table.message().move.era),
       map_version_(services.table.message().version),
-      cluster_version_(services.links.transport().version().current()),
-      needs_cut_(cluster_version_ >= kDeliveryVersion && !options.functions_only),
+      needs_cut_(!options.functions_only),
       cut_(needs_cut_ && !options.still ? std::make_unique<CutReader>(services) : nullptr),
-      walk_(options, services.random.next(), cluster_version_) {
+      walk_(options, services.random.next()) {
   const session::Clients& clients = services.clients;
   if (options.still) pause_.emplace(clients.pauses(), clients.env().settings.number(Setting::lease_ms));
   describe_cluster();
@@ -45,7 +44,7 @@ ExportAttempt::ExportAttempt(Services& services, const ExportOptions& options)
 void ExportAttempt::describe_cluster() {
   const protocol::TableMessage& table = services_.table.message();
   walk_.set_origin({table.cluster_id, table.version, table.last_loss});
-  engine::BackupConfig config{.is_point_in_time = needs_cut_ || pause_, .lock_prefixes = table.lock_prefixes};
+  engine::BackupConfig config{.is_point_in_time = true, .lock_prefixes = table.lock_prefixes};
   config.add_map_rules(table.rules);
   walk_.add_config(config);
 }

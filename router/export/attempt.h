@@ -58,7 +58,6 @@ class ExportAttempt {
   const uint64_t generation_;
   const uint64_t era_;
   const TableVersion map_version_;
-  const WireVersion cluster_version_;
   const bool needs_cut_;
   std::optional<WritePause> pause_;
   std::unique_ptr<CutReader> cut_;

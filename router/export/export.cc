@@ -73,7 +73,7 @@ void Export::try_again(Micros /*now*/) {
     return fail("this router is stopping");
   }
   if (!attempt_ || stage_ > Stage::reading) return;
-  // A key that was read, deleted, and made again under other rules could be read again in another slot.
+  // A still export takes its cut last, and the file already names the rules with which it began.
   if (stage_ == Stage::reading && !cut() && attempt_->has_other_rules())
     return ask_for_retry("the placement rules changed during the export");
   if (const Status intact = attempt_->check_no_loss(); !intact.ok()) end(intact);
@@ -129,8 +129,8 @@ bool Export::waits_for_move() const {
   return placement.changing() && !placement.holds_keys_back();
 }
 
-// [move-waits-for-visits]. A head holds moves back for request-timeout-ms after each read. So an export that reads no
-// slot, because its sink is slow or because it has come to the locks, asks a head whose answer it does not need.
+// [move-waits-for-visits]. A head holds moves back for request-timeout-ms after each read. So a still export that asks
+// no slot, because its sink is slow or because it has come to the locks, asks a head whose answer it does not need.
 void Export::delay_visit(Micros now) {
   visit_at_ = now + services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli / 4;
 }

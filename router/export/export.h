@@ -1,9 +1,8 @@
 // One export (docs/design/backups.md). In each ExportAttempt, a CutReader gets the keys, and an ExportWalk reads the
-// rest and makes the file. A sink takes that. Before cluster version 35 there is no cut, and the walk reads the slots
-// too.
+// rest and makes the file. A sink takes that.
 //
 // A round begins when the sink has taken the last one, which bounds memory. Rounds are small, with a rest behind each,
-// so that other requests wait behind little. Where slots are nearly empty, rounds have many reads.
+// so that other requests wait behind little. Where replies are short, rounds have many reads.
 //
 // Thread-safety: none. The ExportsState is not owned and outlives it.
 #pragma once

@@ -36,8 +36,6 @@ std::string ExportRead::request() const {
       return request_of({"RING", "TOKENS"});
     case ExportRead::Kind::settle:
       return request_of({"RING", "EXPORT", concat(place), "SETTLED"});
-    case ExportRead::Kind::keys:
-      return request_of({"RING", "EXPORT", concat(place), text});
     case ExportRead::Kind::count_locks:
       return request_of({"DBSIZE"});
     case ExportRead::Kind::list_locks:
@@ -57,14 +55,12 @@ void ExportWalk::add_config(const engine::BackupConfig& part) {
   if (!options_.functions_only && !bytes.empty()) records_.emplace_back(bytes);
 }
 
-// Each kind of read ends before the next begins: no slot is read while a transaction of another may still change it.
+// Each kind of read ends before the next begins: no lock is read while a transaction may still change it.
 void ExportWalk::plan_round(size_t reads_max) {
-  const auto add_slots = [&](ExportRead::Kind kind, Place& next) {
-    if (!due_.empty() && due_.front().kind != kind) return;
-    for (; next < kSlotCount && due_.size() < reads_max; ++next) due_.push_back({kind, next, 0, "0"});
-  };
-  if (options_.still) add_slots(ExportRead::Kind::settle, next_unsettled_);
-  if (reads_slots_) add_slots(ExportRead::Kind::keys, next_slot_);
+  if (options_.still && (due_.empty() || due_.front().kind == ExportRead::Kind::settle)) {
+    for (; next_unsettled_ < kSlotCount && due_.size() < reads_max; ++next_unsettled_)
+      due_.push_back({ExportRead::Kind::settle, next_unsettled_});
+  }
   if (!due_.empty() || next_db_ == engine::kDatabaseCount) return;
   listed_locks_.clear();
   due_.push_back({ExportRead::Kind::count_locks, kLockPlace, next_db_++});
@@ -87,8 +83,6 @@ bool ExportWalk::take(const ExportRead& read, std::string_view reply) {
       return take_token_bound(reply);
     case ExportRead::Kind::settle:
       return reply == "+OK\r\n";
-    case ExportRead::Kind::keys:
-      return take_keys(read, reply);
     case ExportRead::Kind::count_locks: {
       const std::optional<int64_t> count = take_number(':', reply);
       if (count > 0)
@@ -133,23 +127,6 @@ bool ExportWalk::take_token_bound(std::string_view reply) {
   engine::RdbWriter writer(record);
   engine::write_aux(writer, "chainring-token-bound", concat(*bound));
   records_.emplace_back(record);
-  return true;
-}
-
-bool ExportWalk::take_keys(const ExportRead& read, std::string_view reply) {
-  if (take_number('*', reply) != 4) return false;
-  const std::optional<std::string_view> cursor = take_bulk(reply);
-  const std::optional<std::string_view> records = take_bulk(reply);
-  const std::optional<int64_t> keys = take_number(':', reply);
-  const std::optional<int64_t> hashes = take_number(':', reply);
-  if (!cursor || !records || !keys || !hashes) return false;
-  if (*cursor != "0") {
-    if (*cursor == read.text) return false;
-    due_.push_back({ExportRead::Kind::keys, read.place, 0, std::string(*cursor)});
-  }
-  if (!records->empty()) records_.emplace_back(*records);
-  keys_ += *keys;
-  hashes_with_deadlines_ += *hashes;
   return true;
 }
 

@@ -1,6 +1,6 @@
-// What an export reads, and the RDB file that the replies make: the functions, every slot, the locks of every database.
-// From cluster version 35 on, it reads no slots, and gets their keys from a cut. Reads are made in rounds. No key is in
-// the file twice, since redis-server would refuse it.
+// What an export reads, and the RDB file that the replies make: the functions, the config, and the locks of every
+// database. The keys come from a cut. Reads are made in rounds. No key is in the file twice, since redis-server would
+// refuse it.
 //
 // Pure. Thread-safety: none. Memory: the replies of one round, and a hash for each lock of one database.
 #pragma once
@@ -10,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "base/release.h"
 #include "base/shared_bytes.h"
 #include "engine/rdb/backup_config.h"
 #include "engine/rdb/backup_file.h"
@@ -26,7 +25,7 @@ struct ExportOptions {
 };
 
 struct ExportRead {
-  enum class Kind : uint8_t { functions, scripts, tokens, settle, keys, count_locks, list_locks, lock };
+  enum class Kind : uint8_t { functions, scripts, tokens, settle, count_locks, list_locks, lock };
   Kind kind = Kind::functions;
   Place place = kRingPlace;
   uint8_t db = 0;
@@ -37,9 +36,7 @@ struct ExportRead {
 
 class ExportWalk {
  public:
-  // `version` is the cluster version.
-  ExportWalk(const ExportOptions& options, uint64_t hash_seed, WireVersion version)
-      : options_(options), hash_seed_(hash_seed), reads_slots_(version < kDeliveryVersion) {}
+  ExportWalk(const ExportOptions& options, uint64_t hash_seed) : options_(options), hash_seed_(hash_seed) {}
 
   // A file with keys begins with its origin, so it has no bytes before this call. REQUIRES: called at most once.
   void set_origin(const engine::BackupOrigin& origin);
@@ -72,19 +69,16 @@ class ExportWalk {
   [[nodiscard]] bool take_functions(std::string_view reply);
   [[nodiscard]] bool take_scripts(std::string_view reply);
   [[nodiscard]] bool take_token_bound(std::string_view reply);
-  [[nodiscard]] bool take_keys(const ExportRead& read, std::string_view reply);
   [[nodiscard]] bool take_lock_names(const ExportRead& read, std::string_view reply);
   [[nodiscard]] bool take_lock(const ExportRead& read, std::string_view reply);
 
   const ExportOptions options_;
   const uint64_t hash_seed_;
-  const bool reads_slots_;
   std::deque<ExportRead> due_{ExportRead{}};
   bool begun_ = false;  // the functions have come
   bool lacks_origin_ = !options_.functions_only;
   // The first that were not asked for yet.
   Place next_unsettled_ = 0;
-  Place next_slot_ = 0;
   uint8_t next_db_ = 0;
   boost::unordered_flat_set<uint64_t> listed_locks_;  // SCAN names a lock again that was released and taken again
 

@@ -45,8 +45,7 @@ Fanout::Fanout(Services& services, const session::ClientRequest& request, Micros
     : Operation(services, request, deadline),
       bytes_(request.bytes),
       merge_(merge_of(request.command->id), request.resp, gathered_bytes_max(services)),
-      has_pages_(engine::has_pages(request.command->id) &&
-                 services.links.transport().version().current() >= kDeliveryVersion) {
+      has_pages_(engine::has_pages(request.command->id)) {
   open_.set();
   if (request.command->id == CommandId::keys) names_.emplace(services.table.era());
   if (request.command->id == CommandId::dbsize) counted_ = 0;

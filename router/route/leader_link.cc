@@ -33,7 +33,6 @@ void LeaderLink::report_backup_begun(Now now) { report_backup(backups_.begun, {}
 void LeaderLink::report_backup_ended(std::string_view failure, Now now) { report_backup(backups_.ended, failure, now); }
 
 void LeaderLink::report_backup(protocol::BackupEvent& event, std::string_view failure, Now now) {
-  if (links_.transport().version().current() < kDeliveryVersion) return;
   event = {backups_.next_time(now.wall), std::string(settings_.text(Setting::name)), incarnation_,
            std::string(failure.substr(0, protocol::BackupEvent::kFailureBytesMax))};
   if (links_.leader().open()) subscribe(now.mono);

@@ -157,11 +157,7 @@ void Links::apply_table(const ring::Table& table, Micros now) {
   update_leader_lane();
   std::set<MemberId> wanted = members_in_chains(table);
   for (const auto& [id, node] : nodes_) {
-    const protocol::TableMember* const member = table.member(id);
-    if (member == nullptr || !node->lane.open()) continue;
-    // A head that hands over may get this map later, and nobody else has the messages of its last records [gap-closes].
-    const bool may_publish = member->state == protocol::MemberState::leaving && node->lane.version() < kDeliveryVersion;
-    if (may_publish || node->keepers.use_count() > 1) wanted.insert(id);
+    if (table.member(id) != nullptr && node->lane.open() && node->keepers.use_count() > 1) wanted.insert(id);
   }
   for (const MemberId id : wanted) {
     const protocol::TableMember& member = *table.member(id);

@@ -18,8 +18,6 @@ bool PublishingScripts::may_publish(const session::ClientRequest& request, Micro
     script = {engine::names_publish(named), kNever};
   } else if (const std::string* const text = is_function ? nullptr : texts_.text_of(named)) {
     script = {engine::names_publish(*text), kNever};
-  } else if (links_.transport().version().current() < kDeliveryVersion) {
-    script = {false, deadline};  // the leader may not know the question
   } else if (questions_.size() < kQuestionsMax) {
     script = {true, deadline, ++last_leg_};
     questions_[script.leg] = key;

@@ -18,8 +18,7 @@ class PublishingScripts final : public session::LegOwner {
   static constexpr size_t kScriptsMax = 65'536;
   static constexpr size_t kQuestionsMax = 256;
 
-  PublishingScripts(Links& links, Dispatcher& dispatcher, EvalTexts& texts)
-      : links_(links), dispatcher_(dispatcher), texts_(texts) {}
+  PublishingScripts(Dispatcher& dispatcher, EvalTexts& texts) : dispatcher_(dispatcher), texts_(texts) {}
 
   // `deadline` is for the question. REQUIRES: the request runs a script or a function.
   [[nodiscard]] bool may_publish(const session::ClientRequest& request, Micros now, Micros deadline);
@@ -37,7 +36,6 @@ class PublishingScripts final : public session::LegOwner {
     uint32_t leg = 0;   // of the last question
   };
 
-  Links& links_;
   Dispatcher& dispatcher_;
   EvalTexts& texts_;
   boost::unordered_flat_map<Key, Script> scripts_;

@@ -120,7 +120,7 @@ void Transactions::queue(Client& client, const CommandSpec& command, std::span<c
     return refuse(protocol::errors::kOutOfMemory);
   const protocol::RequestSize size = transaction.size_with(command, args);
   const MemoryBudget& budget = env_.settings.memory_budget();
-  const std::string too_large = protocol::size_refusal(size, budget.clients, env_.transport.version().current());
+  const std::string too_large = protocol::size_refusal(size, budget.clients);
   if (!too_large.empty()) return refuse(too_large);
   if (std::cmp_greater(size.bytes, budget.one_client())) {
     transaction = {};

@@ -186,13 +186,6 @@ void Subscriptions::for_each_match(const protocol::Published& published, const a
 }
 
 int64_t Subscriptions::deliver(const protocol::Published& published) {
-  const bool numbered = published.number != 0;
-  uint64_t* const last = numbered ? &last_published_[{published.sender, published.slot}] : nullptr;
-  // It was sent again, or comes late from a head that others have followed.
-  if (numbered && published.number <= *last) return 0;
-  if (numbered) *last = std::max(*last, published.number);
-  if (last_published_.size() > kPublishersMax) last_published_.clear();
-
   int64_t reached = 0;
   for_each_match(published, [&](const Listened& listened, std::initializer_list<std::string_view> parts,
                                 CommonMessage& body) { reached += send(listened, parts, body); });
@@ -200,9 +193,6 @@ int64_t Subscriptions::deliver(const protocol::Published& published) {
 }
 
 void Subscriptions::deliver_kept(const protocol::Published& published, uint64_t version, bool is_overdue) {
-  // A PUBLISH that left no record at the older cluster version may have run again.
-  const auto last = last_published_.find({published.sender, published.slot});
-  if (last != last_published_.end() && published.number <= last->second) return;
   const bool is_foreign =
       !published.channel.starts_with("__keyspace@") && protocol::slot_of(published.channel) != published.slot;
   for_each_match(published,

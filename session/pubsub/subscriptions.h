@@ -110,9 +110,6 @@ class Subscriptions {
   uint64_t closed_through_ = 0;  // no subscription up to this version is left
   bool may_have_mixed_ = false;
   std::deque<Unconfirmed> unconfirmed_;
-  // The last number that was delivered, by sender and slot, so that no message comes twice.
-  static constexpr size_t kPublishersMax = 65'536;
-  std::map<std::pair<Incarnation, Slot>, uint64_t> last_published_;
 };
 
 }  // namespace chainring::session

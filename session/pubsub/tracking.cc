@@ -149,10 +149,10 @@ void Tracking::distrust(Ticket ticket) {
 }
 
 // The replies of the LOCK commands also depend on waiters and pins, whose changes nobody reports.
-bool Tracking::track_locks(Ticket ticket, const protocol::CommandSpec& command, WireVersion cluster_version) {
+bool Tracking::track_locks(Ticket ticket, const protocol::CommandSpec& command) {
   Request* const request = find_open(ticket);
   if (request == nullptr) return false;
-  if (cluster_version < kDeliveryVersion || command.has(protocol::kLockCommand)) {
+  if (command.has(protocol::kLockCommand)) {
     distrust(ticket);
     return false;
   }

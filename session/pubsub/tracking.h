@@ -57,7 +57,7 @@ class Tracking {
   void distrust(Ticket ticket);
   // For a command on Raft locks. Returns whether the leader reports the changes of the locks that it names
   // [locks-tracked]. Otherwise it calls distrust(). REQUIRES: track_request() has returned true.
-  bool track_locks(Ticket ticket, const protocol::CommandSpec& command, WireVersion cluster_version);
+  bool track_locks(Ticket ticket, const protocol::CommandSpec& command);
   [[nodiscard]] bool ignores_own_changes(ClientId client) const {
     return tracks(client) && clients_.at(client).mode.no_loop;
   }

@@ -158,7 +158,7 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
     if (request.user != nullptr) header.judged.user = request.user->name();
   }
   // A request that is to settle an unknown outcome must not pass the write in question [run-once].
-  const bool names_client = is_unsharded_ || (are_rules_changing_ && lane.version() >= kDeliveryVersion);
+  const bool names_client = is_unsharded_ || are_rules_changing_;
   request.passes_others = names_client && is_slot(request.place) && header.client == 0 && !queue.has_unknown_outcome();
   if (request.passes_others) {
     header.flags |= protocol::kPassesOthers;

@@ -42,7 +42,6 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   // Whether reads stay with this member [stay-with-one].
   [[nodiscard]] bool is_preferred() const { return is_preferred_; }
   void set_preferred(bool is_preferred) { is_preferred_ = is_preferred; }
-  [[nodiscard]] WireVersion version() const { return transport_.version().current(); }  // of the cluster
   void note_use() {
     if (!is_linked() && used_ != nullptr) used_->push_back(*this);
   }

@@ -156,7 +156,7 @@ class Release3327932Stop(SavedFolder, unittest.TestCase):
 class Release3327932Crash(ReleasedFolder, unittest.TestCase):
     RELEASE = "3327932-crash"
 
-    def test_a_log_that_began_in_format_1_is_continued_after_the_upgrade_is_finished(self):
+    def test_a_node_that_has_loaded_a_log_of_format_1_restarts_from_its_own_disk(self):
         """[log-format] [logged-positions] [own-disk-first]"""
         def is_whole():
             status = cluster.status()
@@ -169,9 +169,7 @@ class Release3327932Crash(ReleasedFolder, unittest.TestCase):
         with Cluster(*self.recorded["options"], port=self.recorded["port"], directory=str(node.parent)) as cluster:
             wait_for("all copies", is_whole, 120, every=0.2)
             wait_for("the old log to go", lambda: len(writers_in(node)) == 1, 120)
-            self.assertEqual(positions(), set())
             slots = max(one["slots"] for one in cluster.status()["members"] if one["name"] == "n1")
-            self.assertEqual(cluster.command("upgrade", "finish", "--yes").returncode, 0)
             wait_for("the positions", lambda: len(positions()) == slots, every=0.2)
             os.kill(cluster.pid("n1"), signal.SIGKILL)
             wait_for("the load", lambda: f"taken {slots} slots from its own disk" in (node / "log").read_text(), 120)

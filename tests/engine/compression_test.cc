@@ -295,13 +295,6 @@ TEST_CASE_METHOD(CompressedCopy, "apply: a store without room for a dictionary s
   CHECK(other.digest(slot) == packed.database.digest(slot));
 }
 
-TEST_CASE_METHOD(CompressedCopy, "copy_out: the previous release gets plain values", "[new-behaviour-waits]") {
-  static constexpr ClusterVersion kPrevious{Release(), kDeliveryVersion - 1};
-  packed.database.follow(kPrevious);
-  CHECK(other.apply(slot, copy()).ok());
-  CHECK(sent.take_unsent().empty());
-}
-
 TEST_CASE_METHOD(CompressedCopy, "apply: a damaged compressed value is refused, or can be read", "[copied-as-stored]") {
   const std::string ops = copy();
   send_dictionaries();

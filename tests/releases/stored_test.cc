@@ -144,10 +144,8 @@ TEST_CASE("files and digests keep their bytes", "[releases-frozen][digest-withou
     protocol::testing::Numbering{version}(map.serial, map.lease_us, map.token_generation, map.table, map.users,
                                           map.settings, map.scripts);
     add("map", map_file_bytes(map));
-    add("log-head",
-        encode(node::LogFileHead{.format = version >= kDeliveryVersion ? node::kLogFormat : node::kFirstLogFormat,
-                                 .name = numbered<node::LogFileName>(version),
-                                 .begins_at = 9}));
+    add("log-head", encode(node::LogFileHead{
+                        .format = node::kLogFormat, .name = numbered<node::LogFileName>(version), .begins_at = 9}));
     auto head = numbered<protocol::RecordHead>(version);
     head.answered_below = head.number - 1;
     std::string items;

@@ -4,8 +4,6 @@
 [cluster-version] [new-behaviour-waits] [finish-when-all] [misfit-refuses] [digest-without-texts]"""
 
 import os
-import re
-import shlex
 import shutil
 import signal
 import subprocess
@@ -204,12 +202,10 @@ class TwoBuilds(unittest.TestCase):
         version, rules = cluster.status()["wire_version"], cluster.ask([("RING", "RULES", "LIST")])
         ruled = ("unacked_index", "dramatiq:default")
         self.assertEqual(cluster.ask([("SET", key, "kept") for key in ruled]), ["OK", "OK"])
-        new_setting = ("CONFIG", "SET", "outage-reply", "loading")  # It concerns only r1, so it needs no `finish`.
         for new_at, state in ((("c1", "n1", "r1"), "mixed"), (cluster.ports, "ready"),
                               (("c2", "c3", "n2", "n3", "r1"), "mixed")):
             self.roll(new_at, state)
             self.assertEqual(cluster.status()["wire_version"], version)
-            self.assertEqual(cluster.ask([new_setting]), ["OK"])
             self.assertEqual(cluster.ask([("CONFIG", "SET", "maxmemory-samples", len(new_at))]), ["OK"])
         self.roll((), "none")
         self.roll(cluster.ports, "ready")
@@ -228,45 +224,6 @@ class TwoBuilds(unittest.TestCase):
         cluster.programs = {"c3": PREVIOUS}
         with cluster:
             self.assertEqual(cluster.settle()["upgrade"]["state"], "mixed")
-            self.assert_none_has_failed()
-
-    def test_lists_that_the_previous_release_has_misread_keep_their_meaning(self):
-        """[stored-lists-stay]"""
-        prefixes = ("--lock-prefixes", "lock:*, mutex:,a: b:")
-        cluster = self.cluster = Supervisor(node_options=(*prefixes, "--evict-only", "prefix=a;db=1"),
-                                            router_options=prefixes)
-        cluster.options["c"] += [*prefixes, "--placement-rules", "x:(*):**,\n  y:(*):**"]
-        self.old, self.new = PREVIOUS, OLD
-        self.install(())
-        keys = ["lock:k", "lock:*k", "mutex:k", " mutex:k", "a:k", "x:1:k", "y:1:k"]
-
-        def places():
-            return str(cluster.ask([("MGET", *keys), ("RING", "RULES", "LIST"), ("CONFIG", "GET", "lock-prefixes"),
-                                    *[("LOCK", "TOKEN", key, "me") for key in keys]]))
-
-        def odd():
-            return [one for one in cluster.settle()["warnings"] if one["kind"] == "list_odd"]
-        with cluster:
-            cluster.settle()
-            writes = [("CONFIG", "SET", "evict-only", 'prefix="cache:"'), *[("SET", key, "me") for key in keys]]
-            self.assertEqual(set(cluster.ask(writes)), {"OK"})
-            before = places()
-            for new_at in (("c1", "n1", "r1"), cluster.ports, (), cluster.ports):
-                self.install(new_at)
-                self.succeed("restart", "--rolling", "--yes")
-                cluster.settle()
-                self.assertEqual(places(), before)
-            of_locks, of_rules, of_scope = odd()
-            self.assertIn(prefixes[1], of_locks["what"])
-            self.assertIn(r"\n  y:(*):**", of_rules["what"])
-            self.assertIn('prefix="cache:"', of_scope["what"])
-
-            cluster.ask([("DEL", key) for key in keys])
-            for words in re.findall(r"chainring ([a-z ]+\$?'[^']*')", of_locks["next"] + of_rules["next"]):
-                subprocess.run(["bash", "-c", f'"$0" {words} "$@"', *cluster.command()], check=True)
-            cluster.ask([shlex.split(re.search("CONFIG SET evict-only '[^']*'", of_scope["next"]).group())])
-            self.assertEqual(odd(), [])
-            self.assertIsInstance(cluster.ask([("SET", "mutex:k", "me"), ("LOCK", "TOKEN", "mutex:k", "me")])[1], int)
             self.assert_none_has_failed()
 
     def test_a_full_compressed_cache_rolls_from_the_previous_release_and_back(self):

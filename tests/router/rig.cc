@@ -258,6 +258,8 @@ void Rig::take_frames(Peer& peer) {
       protocol::CutNumber cut;
       reader(cut);
       peer.cuts.emplace_back(cut.number, peer.request_frames);
+    } else if (frame.type == protocol::FrameType::backup_request) {
+      reader(peer.backup_requests.emplace_back());
     } else if (frame.type == protocol::FrameType::crashed) {
       ++forwarded_crashes_;
     } else if (frame.type == protocol::FrameType::large_ping) {
@@ -355,6 +357,21 @@ void Rig::tell(MemberId member, const protocol::ScriptRan& ran) {
 
 void Rig::tell(MemberId member, const protocol::Published& published) {
   send_frame(link(member), protocol::FrameType::published, published);
+  turn();
+}
+
+void Rig::tell(MemberId member, const protocol::Delivery& delivery, std::string_view text) {
+  send_frame(link(member), protocol::FrameType::delivery, delivery, text);
+  turn();
+}
+
+std::vector<protocol::BackupRequest> Rig::backup_requests(MemberId member) {
+  Peer* const peer = find(member);
+  return peer == nullptr ? std::vector<protocol::BackupRequest>() : std::exchange(peer->backup_requests, {});
+}
+
+void Rig::tell(MemberId member, const protocol::BackupReply& reply) {
+  send_frame(link(member), protocol::FrameType::backup_reply, reply);
   turn();
 }
 

@@ -16,6 +16,8 @@
 #include "base/settings/settings.h"
 #include "base/world/process.h"
 #include "protocol/reply.h"
+#include "protocol/wire/backup_messages.h"
+#include "protocol/wire/delivery_messages.h"
 #include "protocol/wire/flow_messages.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/joint_read.h"
@@ -121,7 +123,10 @@ class Rig {
   void know_listeners(MemberId member);  // all that the router has told
   void tell(MemberId member, const protocol::ScriptRan& ran);
   void tell(MemberId member, const protocol::Published& published);
+  void tell(MemberId member, const protocol::Delivery& delivery, std::string_view text);
   void tell(MemberId member, const protocol::UserList& users);
+  [[nodiscard]] std::vector<protocol::BackupRequest> backup_requests(MemberId member);  // since the last call
+  void tell(MemberId member, const protocol::BackupReply& reply);
   void invalidate(MemberId member, std::string_view key, uint64_t by = 0);
   // There may be something for the client of this blocking command.
   void call(MemberId member, const Arrived& blocked);
@@ -174,6 +179,7 @@ class Rig {
     Cuts cuts;
     std::vector<ArrivedCall> calls;
     std::vector<uint64_t> stopped;
+    std::vector<protocol::BackupRequest> backup_requests;
     std::vector<LockFrame> lock_frames;
     std::vector<Said> said;
     std::vector<protocol::Subscribe> subscriptions;

@@ -37,10 +37,7 @@ TEST_CASE("Move: keys of every type and database come and go unchanged", "[key-m
 
 TEST_CASE("Move: it ends only when a large value is complete, and leaves no memory behind", "[move-ends-usable]") {
   constexpr int kMembers = 100'000;
-  Shape shape{.nodes = 3, .routers = 1};
-  // Without drafts, the new slot builds the value after the decision.
-  if (GENERATE(false, true)) shape.release = {"previous", kDeliveryVersion - 1, {}};
-  MoveScene scene(shape);
+  MoveScene scene(Shape{.nodes = 3, .routers = 1});
   for (int i = 0; i < kMembers;) {
     Command add = {"ZADD", "app:large"};
     for (const int end = i + 10'000; i < end; ++i) add.insert(add.end(), {concat(i), concat("job-", i)});
@@ -65,6 +62,18 @@ TEST_CASE("Move: it ends only when a large value is complete, and leaves no memo
   scene.end_move();
   CHECK(scene.digest() == digest_before);
   CHECK(overhead() < overhead_before + 50 * MoveScene::kJobs);
+}
+
+TEST_CASE("Move: it ends only when the new slot has carried out the last sweep", "[move-ends-usable]") {
+  MoveScene scene;
+  // The outcome of a sweep takes longer than the report of the previous slot to the coordinators.
+  for (const HostId node : scene.hosts().nodes()) {
+    for_each_path({node}, scene.hosts().nodes(),
+                  [&](HostId from, HostId to) { scene.world().delay_path(from, to, 60 * kMicrosPerMilli); });
+  }
+  scene.begin_move();
+  scene.wait([&] { return !scene.ring().is_moving_keys(); });
+  CHECK(scene.arrived() == MoveScene::kJobs);
 }
 
 TEST_CASE("Move: a request finds a key that no sweep has reached", "[fetch-before-use]") {
@@ -480,19 +489,6 @@ TEST_CASE("Move: sweeps wait for room, and the traces go while it lasts", "[trac
   scene.end_move();
   CHECK(scene.trace_bytes(engine::kArrivalDatabase) == 0);
   CHECK(scene.digest() == before);
-}
-
-TEST_CASE("Move: with logs it needs a finished upgrade", "[moved-keys-durable]") {
-  const bool logs = GENERATE(false, true);
-  Scene scene(Shape{.nodes = 3, .routers = 1, .saves = logs, .logs = logs});
-  for (HostId host = 0; host <= scene.hosts().routers().back(); ++host) {
-    scene.world().kill(host);
-    scene.world().install(host, Release{"earlier", kDeliveryVersion - 1, {}});
-    scene.world().start(host);
-  }
-  scene.wait([&] { return scene.is_whole("a"); });
-  const std::string error(scene.ask(0, {{"RING", "RULES", "ADD", "(app):**", "MOVE"}}).value().text);
-  CHECK((error.find("upgrade finish") != std::string::npos) == logs);
 }
 
 }  // namespace

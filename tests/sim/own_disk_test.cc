@@ -429,33 +429,5 @@ TEST_CASE("Own disk: only the slot whose writes exceed the backlog is copied", "
   scene.expect_all_from_disk_of(host);
 }
 
-TEST_CASE("Own disk: logs have positions only once the upgrade is finished", "[logged-positions][log-format]") {
-  OwnDiskScene scene({.nodes = 3, .release = {"previous", kDeliveryVersion - 1, {}}});
-  for (const HostId host : scene.hosts().servers()) {
-    scene.world().kill(host);
-    scene.world().install(host, Release());
-    scene.world().start(host);
-    scene.run_for(2 * kMicrosPerSecond);
-    scene.wait_for_copies(3);
-    if (scene.hosts().is_node(host)) CHECK(scene.slots_copied(host) == kSlotCount);
-  }
-  scene.write_for(kMicrosPerSecond);
-  scene.wait([&] { return scene.say({"RING", "UPGRADE", "FINISH"}) == "OK"; });
-  scene.write_for(kMicrosPerSecond / 2);
-  const HostId host = scene.node(0);
-  SECTION("all nodes crash while their logs have both formats") {
-    scene.crash_nodes(Exit::kill);
-    scene.start_all();
-    scene.expect_equal_copies();
-  }
-  SECTION("a node restarts later") {
-    scene.run_for(15 * kMicrosPerSecond);
-    scene.take_out(host);
-    scene.world().start(host);
-    scene.expect_equal_copies();
-    CHECK(scene.slots_copied(host) == 0);
-  }
-}
-
 }  // namespace
 }  // namespace chainring::sim

@@ -4,6 +4,7 @@
 #include "coordinator/report/status_text.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/reshard_plan.h"
+#include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/status_problems.h"
 #include "protocol/wire/frame.h"
 #include "tests/coordinator/ring/ring_fixture.h"
@@ -308,11 +309,12 @@ TEST_CASE("status_report: it suggests rules by the time that is lost at all node
   StatusFixture f;
   f.facts.loads[1].rule_candidates = {{"", false, 60, 60'000, 1, 1}, {"(all):**", false, 999, 900'000, 2, 2, 0, true}};
   CHECK(status_report(f.ring, f.facts).suggestions.at(0).kind == "no_sharding");
-  f.facts.upgrade.emplace().wire_version = kGroupsVersion;  // which cannot do without sharding
-  CHECK(status_report(f.ring, f.facts).suggestions.empty());
+  StatusReport report = status_report(f.ring, f.facts);
+  report.members.back().slots = 1;  // so the cluster cannot do without sharding
+  CHECK(suggest_rules(f.ring, f.facts, report).empty());
   f.facts.loads[2].rule_candidates = {{"", false, 100, 2'000'000, 3, 3}, {"shop:(*):**", true, 40, 40'000, 1, 1}};
 
-  const StatusReport report = status_report(f.ring, f.facts);
+  report.suggestions = suggest_rules(f.ring, f.facts, report);
   REQUIRE(report.suggestions.size() == 2);
   CHECK(mentions(report.suggestions[0].next, "run chainring top"));
   CHECK(report.suggestions[0].rules.empty());

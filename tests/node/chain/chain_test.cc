@@ -284,17 +284,16 @@ TEST_CASE("Chains: a sender's answers travel with the records", "[run-once]") {
   }
 }
 
-TEST_CASE("Chains: until an upgrade is finished, only the head keeps a long reply", "[run-once]") {
+TEST_CASE("Chains: every member keeps a long reply", "[run-once][replies-kept]") {
   ChainWorld world(2);
   world.found({1, 2});
   world.execute(1, kSlot, "a", {1}, 77, 1, 1, std::string(kCopiedReplyBytesMax + 1, 'x'));
-  CHECK(world.member(1).chains.uncommitted_bytes() < 1000);
   world.deliver_all();
   const auto verdict = [&](MemberId id) {
     return world.member(id).chains.senders().find(kSlot, 77, 1, SlotDeduplication::Sent::again).verdict;
   };
   CHECK(verdict(1) == SlotDeduplication::Verdict::known);
-  CHECK(verdict(2) == SlotDeduplication::Verdict::expired);
+  CHECK(verdict(2) == SlotDeduplication::Verdict::known);
 }
 
 TEST_CASE("Chains: all answers without a record travel with the next one", "[run-once][replies-kept]") {

@@ -23,7 +23,7 @@ namespace chainring::protocol::testing {
 
 // Calls visit(name, frame type, message) for a message of each kind that `version` has. Raft's own is tested with raft.
 template <class Visit>
-void for_each_message(Visit visit, WireVersion version = kWireVersion) {
+void for_each_message(Visit visit, [[maybe_unused]] WireVersion version = kWireVersion) {
   visit("Probe", FrameType::probe, Probe{});
   visit("NotLeader", FrameType::not_leader, NotLeader{});
   visit("Ping", FrameType::ping, Ping{});
@@ -99,7 +99,6 @@ void for_each_message(Visit visit, WireVersion version = kWireVersion) {
   visit("Overloaded", FrameType::overloaded, Overloaded{});
   visit("Unheard", FrameType::unheard, Unheard{});
   visit("JointRead", FrameType::slots_request, JointRead{});
-  if (version < kDeliveryVersion) return;
   visit("TraceQuery", FrameType::trace_query, TraceQuery{});
   visit("TraceAnswer", FrameType::trace_answer, TraceAnswer{});
   visit("BackupRequest", FrameType::backup_request, BackupRequest{});

@@ -1,5 +1,5 @@
 // SYNC, SAVE and BGSAVE at a router. The test plays one node and the coordinators' leader.
-// The cluster has the version in which the router walks over the slots. tests/sim/backups has the backups of one cut.
+// tests/sim/backups has the backups of whole clusters.
 #include "router/export/export.h"
 
 #include "engine/generic/cursor.h"
@@ -16,14 +16,7 @@ namespace {
 using Catch::Contains;
 using Catch::StartsWith;
 
-constexpr WireVersion kWalkVersion = kDeliveryVersion - 1;
-
 std::string as_bulk(std::string_view text) { return concat('$', text.size(), "\r\n", text, "\r\n"); }
-
-// The router does not look into records, so any text stands for them.
-std::string piece(std::string_view cursor, std::string_view records) {
-  return concat("*4\r\n", as_bulk(cursor), as_bulk(records), records.empty() ? ":0\r\n:0\r\n" : ":2\r\n:1\r\n");
-}
 
 struct Exporting {
   Exporting() { rig.publish(rig.table({1})); }
@@ -33,7 +26,7 @@ struct Exporting {
   ConnId sync_as_user(std::string_view rules, std::string_view options) {
     rig.tell(kNoMember, session::user_list(1, {concat("backup on >pw +replconf +sync %R~* ", rules)}));
     std::string valid;
-    protocol::append_frame(valid, {protocol::FrameType::users_valid, kWalkVersion},
+    protocol::append_frame(valid, {protocol::FrameType::users_valid, kWireVersion},
                            protocol::UsersValid{rig.now(), 60 * kMicrosPerSecond}, {});
     rig.transport.receive(rig.link(kNoMember), valid);
     rig.share({.revision = revision = 2});
@@ -72,18 +65,40 @@ struct Exporting {
       if (!grants_pauses) return {};
       rig.share({.revision = ++revision, .pause_ms = 1900});
     }
-    return line.ends_with(" 0") ? piece("0", "") : "+OK\r\n";
+    return "+OK\r\n";
+  }
+  // The router does not look into records, so any text stands for them. Each piece counts as two keys.
+  void answer(const protocol::BackupRequest& asked) {
+    using Step = protocol::BackupRequest::Step;
+    if (asked.step == Step::end) return;
+    protocol::BackupReply reply{.attempt = asked.attempt, .is_complete = true};
+    if (asked.step == Step::arm) ++cuts;
+    if (asked.step == Step::cut) reply.slots = {{0, kSlotCount - 1}};
+    if (asked.step == Step::read) {
+      size_t& sent = pieces_sent[asked.attempt];
+      if (asked.read_bytes > 0 && sent < pieces.size()) {
+        reply.records = pieces[sent++];
+        reply.keys = 2;
+        reply.hashes_with_deadlines = 1;
+      }
+      reply.error = node_error;
+      reply.is_complete = sent == pieces.size() && !is_unsettled;
+    }
+    rig.tell(1, reply);
   }
   // Answers what comes within this time.
-  void serve(Millis duration = 20) {
+  void serve(Millis duration = 50) {
     while (duration > 0) {
       bool any = false;
-      for (const MemberId member : {kNoMember, head}) {
+      for (const MemberId member : {kNoMember, MemberId{1}}) {
         for (const test::Arrived& asked : rig.requests(member)) {
           any = true;
-          if (const std::string reply = reply_to(asked); !reply.empty())
-            rig.reply(member, asked.header.id, reply, head);
+          if (const std::string reply = reply_to(asked); !reply.empty()) rig.reply(member, asked.header.id, reply);
         }
+      }
+      for (const protocol::BackupRequest& asked : rig.backup_requests(1)) {
+        any = true;
+        answer(asked);
       }
       if (any) continue;
       if (disk_works) background->run();
@@ -102,30 +117,36 @@ struct Exporting {
 
   testing::SimDisk disk;
   std::shared_ptr<testing::SimBackgroundDisk> background = std::make_shared<testing::SimBackgroundDisk>(disk);
-  test::Rig rig{
-      {.settings = {{Setting::request_timeout_ms, "500"}}, .disk = background, .cluster_version = kWalkVersion}};
+  test::Rig rig{{.settings = {{Setting::request_timeout_ms, "500"}}, .disk = background}};
   std::map<std::string, std::string> replies;  // by request; an empty one is not sent
   std::set<std::string> seen;
-  MemberId head = 1;  // also the epoch
+  std::vector<std::string> pieces;         // of the node's snapshot
+  std::map<uint64_t, size_t> pieces_sent;  // by attempt
+  bool is_unsettled = false;               // the snapshot has not ended after them
+  std::string node_error;
+  unsigned cuts = 0;
   uint64_t revision = 0;
   bool has_locks = false;
   bool grants_pauses = true;
   bool disk_works = true;
 };
 
-TEST_CASE_METHOD(Exporting, "Export: a slot goes on from its cursor at the next head") {
-  replies = {{"RING EXPORT 7 0", piece("55", "first")}, {"RING EXPORT 7 55", ""}};
+TEST_CASE_METHOD(Exporting, "Export: a lost snapshot leaves nothing in the file", "[backup-begins-again]") {
+  pieces = {"lost"};
+  is_unsettled = true;
   const ConnId client = sync();
-  serve(1000);
-  replies["RING EXPORT 7 55"] = piece("0", "second");
-  rig.publish(rig.table({head = 2}, 2));
   serve();
+  node_error = "has no memory";
+  serve(20);
+  node_error.clear();
+  pieces = {"first", "second"};
+  is_unsettled = false;
+  serve(200);
   const std::string sent = rig.read(client);
   CHECK(is_whole(sent));
-  CHECK_THAT(sent, Contains("\r\nREDIS0010") && Contains("firstsecond") && Contains("chainring-keys\0014") &&
-                       Contains("chainring-hashes-with-deadlines\0012"));
-  CHECK(seen.contains("RING EXPORT 0 SETTLED"));  // so that no move begins while it waits
-  CHECK(seen.size() == kSlotCount + 6);
+  CHECK(cuts == 2);
+  CHECK_THAT(sent, Contains("\r\nREDIS0010") && Contains("firstsecond") && !Contains("lost") &&
+                       Contains("chainring-keys\0014") && Contains("chainring-hashes-with-deadlines\0012"));
   CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
 }
 
@@ -141,12 +162,12 @@ TEST_CASE_METHOD(Exporting, "Export: a SYNC ends when its user loses a right tha
                                                                    {"+client|pause %R~*", false},
                                                                    {"+sync %R~*", false},
                                                                    {"+sync +client|pause %R~a*", false}}));
-  replies = {{"RING EXPORT 7 0", "-BUSY a script\r\n"}};
+  is_unsettled = true;
   const ConnId client = sync_as_user("+client|pause", "still 1");
   serve();
-  REQUIRE(seen.contains("RING EXPORT 7 0"));
+  REQUIRE(cuts == 1);
   rig.tell(1, session::user_list(9, {concat("backup on >pw ", rules)}));
-  replies.clear();
+  is_unsettled = false;
   serve();
   const std::string sent = rig.read(client);
   CHECK(is_whole(sent) == goes_on);
@@ -154,7 +175,7 @@ TEST_CASE_METHOD(Exporting, "Export: a SYNC ends when its user loses a right tha
 }
 
 TEST_CASE_METHOD(Exporting, "Export: the bound of the fencing tokens stands before the keys", "[tokens-go-on]") {
-  replies = {{"RING EXPORT 0 0", piece("0", "first")}};
+  pieces = {"first"};
   const ConnId client = sync();
   serve();
   CHECK_THAT(rig.read(client), Contains("chainring-token-bound\r2199023255551first"));
@@ -166,12 +187,12 @@ TEST_CASE_METHOD(Exporting, "Export: the rules, settings and scripts stand befor
   map.rules = {"(q)*", ")j:*"};
   rig.publish(map);
   rig.share({.revision = 2, .settings = {{"hz", "20"}}});
-  replies = {{"RING EXPORT 0 0", piece("0", "first")}};
+  pieces = {"first"};
   const ConnId client = sync();
   serve();
   const std::string sent = rig.read(client);
   CHECK(is_whole(sent));
-  for (const char* field : {"point-in-time\2no", "lock-prefix\2m:", "lock-pattern\3j:*", "placement-rule\4(q)*",
+  for (const char* field : {"point-in-time\3yes", "lock-prefix\2m:", "lock-pattern\3j:*", "placement-rule\4(q)*",
                             "setting\5hz 20", "script\10return 1"}) {
     CHECK_THAT(sent.substr(0, sent.find("first")), Contains(concat("chainring-", field)));
   }
@@ -187,72 +208,82 @@ TEST_CASE_METHOD(Exporting, "Export: a lock that SCAN names twice is in the file
   CHECK_THAT(rig.read(client), Contains("lock:a") && !Contains("lock:gone") && Contains("chainring-keys\0011"));
 }
 
-TEST_CASE_METHOD(Exporting, "Export: a failure ends the stream with its cause and without the mark") {
-  replies["RING EXPORT 7 0"] = "-BUSY a script\r\n";
-  const ConnId client = sync();
+TEST_CASE_METHOD(Exporting, "Export: a failure ends the stream with its cause and without the mark",
+                 "[backup-begins-again]") {
+  replies["RING EXPORT 7 SETTLED"] = "-BUSY a script\r\n";
+  const ConnId client = sync("still 1 capa retry");
   serve();
-  std::string cause = "slot 7 could not be read: BUSY";
+  std::string cause = "ERR slot 7 could not be read: BUSY";
   SECTION("a slot stays busy") {}
   SECTION("a reply is cut") {
-    replies["RING EXPORT 7 0"] = "*4\r\n$1\r\n0\r\n$90\r\nab\r\n";
-    cause = "slot 7 could not be read: unexpected reply";
+    replies = {{concat("SCAN ", engine::kLockCursorsBegin, " COUNT 256"), "*2\r\n$90\r\nab\r\n"}};
+    has_locks = true;
+    cause = "ERR the locks could not be read: unexpected reply";
+  }
+  SECTION("a node gives its snapshot up") {
+    replies.clear();
+    node_error = "has no memory";
+    cause = "TRYAGAIN node n1 has no memory";
   }
   SECTION("a slot has no head") {
     rig.publish(rig.table({kNoMember}, 2));
-    cause = "slot 7 could not be read: CLUSTERDOWN";
+    cause = "ERR slot 7 could not be read: CLUSTERDOWN";
   }
   SECTION("slots lose their keys") {
     lose();
-    cause = "slots lost their keys during the export";
+    cause = "ERR slots lost their keys during the export";
   }
   SECTION("the rules change") {
     protocol::TableMessage table = rig.table({1});
     table.rules = {"a:(*):**"};
     rig.publish(table);
-    cause = "the placement rules changed";
+    cause = "TRYAGAIN the placement rules changed";
   }
   serve(8000);  // its patience counts from when the last other slot was read
   const std::string sent = rig.read(client);
-  CHECK_THAT(sent, StartsWith("$EOF:") && Contains("\r\n-ERR " + cause) && !Contains("chainring-keys"));
+  CHECK_THAT(sent, StartsWith("$EOF:") && Contains("\r\n-" + cause) && !Contains("chainring-keys"));
   CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
 }
 
-TEST_CASE_METHOD(Exporting, "Export: a client that retries gets TRYAGAIN, but not after a loss of keys",
-                 "[backup-begins-again]") {
-  replies["RING EXPORT 7 0"] = "-BUSY a script\r\n";
-  const ConnId client = sync("capa retry");
+TEST_CASE_METHOD(Exporting, "Export: a client that does not retry gets no TRYAGAIN", "[backup-begins-again]") {
+  replies["RING EXPORT 7 SETTLED"] = "-BUSY a script\r\n";
+  const ConnId client = sync("still 1");
   serve();
-  std::string error = "TRYAGAIN the placement rules changed";
-  SECTION("the rules change") {
-    protocol::TableMessage table = rig.table({1});
-    table.rules = {"a:(*):**"};
-    rig.publish(table);
-  }
-  SECTION("slots lose their keys") {
-    lose();
-    error = "ERR slots lost their keys";
-  }
+  protocol::TableMessage table = rig.table({1});
+  table.rules = {"a:(*):**"};
+  rig.publish(table);
   serve();
-  CHECK_THAT(rig.read(client), Contains("\r\n-" + error));
+  CHECK(rig.read(client) == "-ERR the placement rules changed during the export; export again\r\n");
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a still one holds moves back while it reads the locks",
+                 "[move-waits-for-visits]") {
+  replies["DBSIZE"] = "-TRYAGAIN later\r\n";
+  sync("still 1");
+  serve();
+  seen.clear();
+  serve(250);
+  CHECK(seen.contains("RING EXPORT 0 SETTLED"));
 }
 
 TEST_CASE_METHOD(Exporting, "Export: nothing more is read while the client or the disk lags", "[memory-backpressure]") {
-  replies["RING EXPORT 0 0"] = piece("0", std::string(size_t{9} << 20, 'x'));
+  pieces.assign(24, std::string(size_t{1} << 20, 'x'));
   disk_works = false;
-  const ConnId client = sync();
+  const ConnId client = sync("capa retry");
   CHECK(ask("BGSAVE") == "+Background saving started\r\n");
-  serve();
-  CHECK(!seen.contains("RING EXPORT 9 0"));
+  serve(500);
+  REQUIRE(pieces_sent.size() == 2);
+  for (const auto& [attempt, sent] : pieces_sent) CHECK(sent < pieces.size());
   CHECK(rig.transport.unsent(client) < 2 * ClientSink::kUnsentBytesMax);
   disk_works = true;
   serve(5100);
-  CHECK(disk.contents("dump.rdb").size() > size_t{9} << 20);
+  CHECK(disk.contents("dump.rdb").size() > size_t{24} << 20);
   const bool given_up = rig.read(client).ends_with("has accepted no data for too long\r\n");
   CHECK(given_up);
 }
 
 TEST_CASE_METHOD(Exporting, "Export: few run at once, and one whose client is gone makes room") {
-  replies["RING EXPORT 0 0"] = "-TRYAGAIN later\r\n";
+  is_unsettled = true;
   const ConnId first = sync();
   for (size_t i = 1; i < Export::kRunningMax; ++i) sync();
   CHECK_THAT(rig.read(sync()), StartsWith("-ERR 4 exports are already running"));
@@ -283,12 +314,12 @@ TEST_CASE_METHOD(Exporting, "Export: a save that fails leaves the earlier file a
   CHECK_THAT(ask("INFO persistence"), Contains("rdb_bgsave_in_progress:1"));
   serve(1000);
   const std::string earlier = disk.contents("dump.rdb");
-  replies["RING EXPORT 1 0"] = piece("0", "more");
+  pieces = {"more"};
   SECTION("by the disk") { disk.fail_sync_after(0); }
-  SECTION("by a node") { replies["RING EXPORT 9 0"] = "-ERR no\r\n"; }
+  SECTION("by a node") { node_error = "has no memory"; }
   const ConnId client = rig.connect();
   rig.send(client, "SAVE\r\nLASTSAVE\r\nINFO persistence\r\n");
-  serve();
+  serve(900);
   CHECK_THAT(rig.read(client), StartsWith("-ERR ") && Contains("\r\n:1700000002\r\n") &&
                                    Contains("rdb_bgsave_in_progress:0") && Contains("rdb_last_bgsave_status:err"));
   CHECK(disk.contents("dump.rdb") == earlier);
@@ -297,7 +328,7 @@ TEST_CASE_METHOD(Exporting, "Export: a save that fails leaves the earlier file a
 
 TEST_CASE_METHOD(Exporting, "Export: the first save after each loss keeps the old file", "[backup-kept]") {
   const auto save = [&](std::string_view records) {
-    replies["RING EXPORT 1 0"] = piece("0", records);
+    pieces = {std::string(records)};
     CHECK(ask("BGSAVE") == "+Background saving started\r\n");
     serve(1000);
     CHECK_THAT(disk.contents("dump.rdb"), Contains(std::string(records)));
@@ -333,8 +364,8 @@ TEST_CASE_METHOD(Exporting, "Export: a router that stops gives up its BGSAVE, an
 }
 
 TEST_CASE_METHOD(Exporting, "Export: a still one soon lets writes go on when its client reads no more") {
-  replies["RING EXPORT 0 0"] = piece("0", std::string(2 * ClientSink::kUnsentBytesMax, 'x'));
-  const ConnId client = sync("still 1");
+  replies["RING EXPORT 0 SCRIPTS"] = "*1\r\n" + as_bulk(std::string(2 * ClientSink::kUnsentBytesMax, 'x'));
+  const ConnId client = sync("still 1 capa retry");
   serve(600);
   seen.clear();
   serve(600);
@@ -343,12 +374,13 @@ TEST_CASE_METHOD(Exporting, "Export: a still one soon lets writes go on when its
   CHECK(given_up);
 }
 
-TEST_CASE_METHOD(Exporting, "Export: a still one reads no key before all slots are settled", "[still-export]") {
+TEST_CASE_METHOD(Exporting, "Export: a still one takes no cut before all slots are settled", "[still-export]") {
   replies["RING EXPORT 16383 SETTLED"] = "-TRYAGAIN later\r\n";
-  const ConnId client = sync("still 1");
+  const ConnId client = sync("still 1 capa retry");
   CHECK(rig.requests(1).empty());
   serve(3000);
-  CHECK(!seen.contains("RING EXPORT 0 0"));
+  CHECK(cuts == 0);
+  CHECK(!seen.contains("DBSIZE"));
   replies.clear();
   serve();
   CHECK(is_whole(rig.read(client)));
@@ -363,7 +395,7 @@ TEST_CASE_METHOD(Exporting, "Export: a still one fails when its pause may have h
   SECTION("CLIENT UNPAUSE") { rig.share({.revision = ++revision}); }
   SECTION("a change is missed") { ++revision; }
   serve(1900);
-  CHECK_THAT(rig.read(client), Contains("\r\n-ERR the write pause ended early"));
+  CHECK_THAT(rig.read(client), Contains("-ERR the write pause ended early"));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "protocol/wire/channel_messages.h"
+#include "protocol/wire/delivery_messages.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
@@ -23,35 +24,19 @@ struct ChannelRig : Rig {
   }
   // The head answers a message to channel "a", which gives this router a lease or not.
   void answer(const Arrived& published, bool leased) {
-    protocol::Published message{protocol::ChannelKind::channel, "a", "x"};
-    message.sender = Rig::router->incarnation();
-    message.slot = published.header.slot;
-    message.number = published.header.number;
-    message.leased = leased;
-    tell(1, message);
+    const protocol::MessageHead head{.id = {1, ++records},
+                                     .sender = Rig::router->incarnation(),
+                                     .number = published.header.number,
+                                     .leased = leased};
+    tell(1, protocol::Delivery{published.header.slot, head, {head.sender, UINT64_MAX}, "a"}, "x");
     reply(1, published.header.id, ":1\r\n");
   }
   ConnId listener = connect();
   ConnId client = connect();
+  Sequence records = 0;
 };
 
 }  // namespace
-
-TEST_CASE("Router: before an upgrade is finished, it keeps the link to a head that has handed over", "[gap-closes]") {
-  Rig rig({.cluster_version = kDeliveryVersion - 1});
-  rig.publish(rig.table({1, 2}));
-  const ConnId listener = rig.connect();
-  rig.request(listener, {"SUBSCRIBE", "a"});
-  for (const MemberId member : {1U, 2U}) rig.know_listeners(member);
-  REQUIRE(rig.read(listener).starts_with("*3\r\n$9\r\nsubscribe"));
-  protocol::TableMessage handed_over = rig.table({1, 2}, 2);
-  for (protocol::TableRange& range : handed_over.ranges) range.chain = {2};
-  handed_over.members.front().state = protocol::MemberState::leaving;
-  rig.publish(handed_over);
-  REQUIRE(rig.link(1) != kNoConn);
-  rig.tell(1, protocol::Published{protocol::ChannelKind::channel, "a", "x"});
-  CHECK(rig.read(listener) == kHeard);
-}
 
 TEST_CASE("Router: with a lease it carries the messages of a channel by itself, until that is over",
           "[channel-order]") {

@@ -248,16 +248,12 @@ TEST_CASE("Transaction: CLIENT REPLY is queued, and mutes the rest of the array 
         concat(kAccepted, "$1\r\nk\r\n"));
 }
 
-TEST_CASE("Transaction: more than 65,536 commands run once the upgrade is finished", "[new-behaviour-waits]") {
+TEST_CASE("Transaction: more than 65,536 commands run", "[parsed-size-counts]") {
   TransactionRig rig;
-  const WireVersion version = GENERATE(kGroupsVersion, kDeliveryVersion);
-  rig.transport.version() = ClusterVersion({}, version);
   std::string bytes = request("MULTI");
-  for (size_t i = 0; i < 65'536; ++i) bytes += request("GET k");
+  for (size_t i = 0; i < 65'537; ++i) bytes += request("GET k");
   CHECK(rig.send(rig.conn, bytes).find('-') == std::string::npos);
-  const bool is_finished = version == kDeliveryVersion;
-  CHECK(rig.ask(rig.conn, "GET k").starts_with(is_finished ? "+QUEUED" : "-ERR more than 65536 commands"));
-  CHECK(rig.ask(rig.conn, "EXEC").starts_with(is_finished ? "*65537\r\n" : "-EXECABORT"));
+  CHECK(rig.ask(rig.conn, "EXEC").starts_with("*65537\r\n"));
 }
 
 TEST_CASE("Transaction: the memory of its arguments counts", "[parsed-size-counts]") {
@@ -266,10 +262,6 @@ TEST_CASE("Transaction: the memory of its arguments counts", "[parsed-size-count
   args[0] = "RPUSH";
   std::string half;
   protocol::append_request(half, args);
-  rig.transport.version() = ClusterVersion({}, kGroupsVersion);
-  CHECK(rig.send(rig.conn, half).starts_with("-ERR more than 1048576 arguments"));
-
-  rig.transport.version() = ClusterVersion({}, kDeliveryVersion);
   CHECK(rig.send(rig.conn, request("MULTI") + half) == concat(kAccepted, kQueued));
   CHECK(rig.send(rig.conn, half).starts_with("-ERR a request or transaction may take at most"));
   CHECK(rig.ask(rig.conn, "EXEC") == kAborted);
@@ -277,7 +269,7 @@ TEST_CASE("Transaction: the memory of its arguments counts", "[parsed-size-count
 
 TEST_CASE("size_refusal: a transaction that release 0.5.0 took is still taken") {
   const protocol::RequestSize size{.parsed_bytes = 2 * protocol::kParsedBytesMax, .args = 600, .commands = 10'000};
-  CHECK(protocol::size_refusal(size, MemoryBudget::kUnlimited, kWireVersion).empty());
+  CHECK(protocol::size_refusal(size, MemoryBudget::kUnlimited).empty());
 }
 
 TEST_CASE("Transaction: it is bounded in what is watched") {

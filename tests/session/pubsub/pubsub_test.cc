@@ -107,21 +107,6 @@ TEST_CASE("Clients: one that listens in RESP2 may send little else, until it sto
   CHECK(rig.ask(client, "GET k") == "$1\r\nk\r\n");
 }
 
-TEST_CASE("Clients: a message that is sent again comes once", "[channel-order]") {
-  Rig rig;
-  const ConnId client = rig.connect();
-  ask_and_confirm(rig, client, "SUBSCRIBE a");
-  protocol::Published message = message_of("a", "x");
-  message.sender = 7;
-  message.slot = 3;
-  for (const uint64_t number : {5, 5, 6, 5}) {
-    message.number = number;
-    rig.clients.subscriptions().deliver(message);
-  }
-  const std::string one = "*3\r\n$7\r\nmessage\r\n$1\r\na\r\n$1\r\nx\r\n";
-  CHECK(rig.transport.take_output(client) == one + one);
-}
-
 TEST_CASE("ListenerLinks: a crash during a delivery blames the PUBLISH of that message", "[router-crash-once]") {
   Rig rig;
   const ConnId client = rig.connect();

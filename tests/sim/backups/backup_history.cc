@@ -25,18 +25,17 @@ std::vector<std::string> list_in(RestoredBackup& data, const std::string& key) {
 
 }  // namespace
 
-void BackupHistory::add(const Backup& backup, bool must_be_one_cut) {
+void BackupHistory::add(const Backup& backup) {
   ++size_;
   began_ = backup.began;
   ended_ = backup.ended;
   RestoredBackup data(backup.file);
   if (!data.fault().empty()) return report(data.fault());
-  if (must_be_one_cut && !data.claims_one_cut()) return report("does not say that it shows one moment");
+  if (!data.claims_one_cut()) return report("does not say that it shows one moment");
   note_reads(data);
   note_lists(data);
   check_queues(data);
   if (data.keys().contains({0, "ghost"})) report("has a provisional key", spanning_keys());
-  if (!data.claims_one_cut()) return;
   check_within_slots(data);
   check_across_slots(data);
   check_ledger(data);
@@ -62,10 +61,8 @@ void BackupHistory::note_reads(RestoredBackup& data) {
   for (const std::string& key : all_keys()) {
     if (!is_container_group(key)) {
       note(key, {{"GET", std::ranges::count(all_pairs, key) != 0 ? half_of(key, "left") : key}});
-    } else if (data.claims_one_cut()) {
-      note(key, container_reads(key));
     } else {
-      for (const Operation::Command& command : container_reads(key)) note(key, {command});
+      note(key, container_reads(key));
     }
   }
 }
@@ -80,7 +77,6 @@ void BackupHistory::note_lists(RestoredBackup& data) {
     notebook_.list_transactions.push_back(
         {kFirstBackupReader, {{key, {}, found}}, began_, ended_, Operation::Outcome::returned});
   }
-  if (!data.claims_one_cut()) return;
   for (const ListTransaction& transaction : notebook_.list_transactions) {
     std::string present, missing;
     for (const ListTransaction::Step& step : transaction.steps) {
@@ -125,8 +121,7 @@ void BackupHistory::check_queues(RestoredBackup& data) {
   for (const std::string& key : queue_keys()) {
     for (const std::string& element : list_in(data, key)) {
       if (element == "ghost") report(concat("has a provisional element in ", key), queue_keys());
-      if (!seen.insert(element).second && data.claims_one_cut())
-        report(concat("has the job ", element, " twice"), queue_keys());
+      if (!seen.insert(element).second) report(concat("has the job ", element, " twice"), queue_keys());
     }
   }
 }

@@ -1,8 +1,8 @@
 // Checks backups against the history of the clients [backup-cut].
 //
 // A backup counts as one read of each key, which lasts from its start to its end. The usual checkers judge these reads.
-// So each value was committed and was the key's current one at some moment of the backup. A backup that claims one cut
-// must also show each transaction whole or not at all, and a prefix of the writes of the ledger.
+// So each value was committed and was the key's current one at some moment of the backup. A backup must also
+// show each transaction whole or not at all, and a prefix of the writes of the ledger.
 //
 // Thread-safety: none. What the constructor takes is not owned and outlives it.
 #pragma once
@@ -22,7 +22,7 @@ class BackupHistory {
   BackupHistory(Notebook& notebook, const Ledger& ledger) : notebook_(notebook), ledger_(ledger) {}
 
   // REQUIRES: the backup has succeeded.
-  void add(const Backup& backup, bool must_be_one_cut);
+  void add(const Backup& backup);
   // Returns the first violation that no loss of slots explains, or an empty text. REQUIRES: all losses are known.
   [[nodiscard]] std::string violation() const;
   // For the checker of linearizability. The reads of lists over several slots are in the notebook.

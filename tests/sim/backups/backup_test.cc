@@ -14,14 +14,8 @@ class BackupScene : public Scene {
   static constexpr size_t kBulkKeys = 600;
   static constexpr size_t kBulkValueBytes = 40'000;
 
-  explicit BackupScene(const Shape& shape = {.nodes = 3}, const Release& release = {})
+  explicit BackupScene(const Shape& shape = {.nodes = 3})
       : Scene(shape), client(BackupClient::add_to(world(), hosts())) {
-    for (const HostId host : hosts().servers()) {
-      world().kill(host);
-      hosts().disk_of(host).wipe();
-      world().install(host, release);
-      world().start(host);
-    }
     wait([this] { return is_whole("a") && is_whole("b") && is_whole("c"); });
     write({{"MSET", "a", "old", "b", "old", "c", "old"}});
     pass_ms(200);
@@ -258,19 +252,6 @@ TEST_CASE("Backup: it keeps its cut while a placement rule moves the keys", "[ol
   scene.write({{"RING", "RULES", "ADD", "(bulk)1**", "MOVE"}});
   scene.wait([&] { return !scene.hosts().leader()->state().ring().is_moving_keys(); });
   CHECK(scene.finish() == kAllOld + " 600*old");
-}
-
-TEST_CASE("Backup: beside release 0.5.0, a move of keys waits for one that stalls", "[move-waits-for-visits]") {
-  BackupScene scene(with_small_sockets(false), {"0.5.0", kDeliveryVersion - 1, {}});
-  scene.write_bulk("old");
-  scene.begin_stalled(BackupWay::sync);
-  scene.pass_ms(6000);
-  const auto has_begun = [&] {
-    return scene.ask(1, {{"RING", "RULES", "ADD", "(bulk)1**", "MOVE"}}).value().integer == 1;
-  };
-  CHECK_FALSE(has_begun());
-  CHECK(scene.finish() == kAllOld + " 600*old");
-  scene.wait(has_begun);
 }
 
 TEST_CASE("Backup: a key that becomes a lock after the cut is there once", "[backup-begins-again]") {

@@ -10,7 +10,6 @@ namespace {
 
 // The pause of a client grows with each backup, so that long courses do not take many more than short ones.
 constexpr Millis kBackupPauseStep = 400;
-constexpr Micros kPauseAfterWalk = 30 * kMicrosPerSecond;  // at cluster version 34, a backup asks each slot
 constexpr Micros kBackupLedgerThinksMost = 10 * kMicrosPerMilli;
 
 }  // namespace
@@ -63,8 +62,7 @@ void Backups::begin(Taker& taker) {
   taker.client->begin(ways[random.below(ways.size())], router);
   taker.next_at = kNever;
   taker.is_slow = !saves && random.percent(30);
-  taker.must_be_one_cut = world_.running(host) && hosts_.cluster_version(host) >= kDeliveryVersion;
-  taker.has_met_failing_router = false;
+  taker.has_met_failing_router = !world_.running(host);
   has_begun_last_ = world_.now() >= notebook_.at_rest_from;
   for (Taker& other : takers_) {
     if (other.next_at != kNever && random.percent(25)) other.next_at = world_.now();
@@ -75,7 +73,7 @@ void Backups::begin(Taker& taker) {
 bool Backups::must_succeed(const Taker& taker) const {
   const Backup& backup = taker.client->backup();
   if (backup.began >= notebook_.at_rest_from) return true;
-  const bool can_begin_again = taker.must_be_one_cut && (backup.way != BackupWay::sync || routers_have_disks());
+  const bool can_begin_again = backup.way != BackupWay::sync || routers_have_disks();
   return can_begin_again && backup.began >= notebook_.no_errors_from && !taker.has_met_failing_router;
 }
 
@@ -85,13 +83,12 @@ void Backups::judge(Taker& taker) {
                                   backup.error.empty() ? " is complete" : " has failed: ", backup.error);
   world_.say("backup client", text);
   if (backup.error.empty()) {
-    history_.add(backup, taker.must_be_one_cut);
+    history_.add(backup);
   } else {
     ++failed_;
     if (must_succeed(taker)) notebook_.complaints.push_back(text);
   }
   taker.next_at = world_.now() + world_.between(0, kBackupPauseStep * static_cast<Millis>(history_.size() + 1));
-  if (backup.error.empty() && !taker.must_be_one_cut) taker.next_at += kPauseAfterWalk;
 }
 
 }  // namespace chainring::sim

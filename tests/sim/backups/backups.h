@@ -28,7 +28,6 @@ class Backups {
     Micros next_at = 0;  // kNever while its backup is not judged
     bool may_save = false;
     bool is_slow = false;
-    bool must_be_one_cut = false;
     bool has_met_failing_router = false;
   };
 

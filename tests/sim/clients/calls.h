@@ -112,7 +112,6 @@ struct Notebook {
   // may wait and lose their connections. [only-a-pause] holds for those of all other routers.
   uint16_t failing_router = 0;
   std::set<std::pair<size_t, Micros>> at_failing_router;  // the calls that were open there: by whom, and since when
-  bool mixes_messages = true;                             // the cluster version keeps a channel in order across slots
   std::map<uint16_t, Micros> drained_until;  // by port: the last turn of an inner router in a graceful stop
   std::vector<SlotLoss> lost_slots;
   std::vector<Loss> lost_locks;

@@ -32,7 +32,7 @@ void ListeningClient::opened() {
   // Confirmed by pushes.
   opened_at_ = world_time_;
   channels_ = {kChannel, channel_of(plan_.id)};
-  if (plan_.id % 2 == 1 && notebook_.mixes_messages) channels_.insert(kResults);
+  if (plan_.id % 2 == 1) channels_.insert(kResults);
   for (const std::string& channel : channels_)
     protocol::append_request(*out, std::vector<std::string_view>{"SUBSCRIBE", channel});
   protocol::append_request(*out, std::vector<std::string_view>{"PSUBSCRIBE", kEvents});

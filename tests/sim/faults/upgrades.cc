@@ -45,12 +45,10 @@ Upgrades::Upgrades(Cluster& cluster)
       world_(cluster.world_),
       hosts_(cluster.hosts_),
       on_end_(world_.on_end),
-      is_made_up_(oldest_spoken(kWireVersion) == kWireVersion || cluster.plan_.seed % 2 == 0 ||
-                  (cluster.plan_.unsharded && oldest_spoken(kWireVersion) < kDeliveryVersion)),
+      is_made_up_(cluster.plan_.seed % 2 == 0),
       old_(is_made_up_ ? Release() : Release{"previous", oldest_spoken(kWireVersion), {}}),
       new_(is_made_up_ ? Release{"next", kWireVersion + 1, kMadeUpNames} : Release()),
       old_ops_(frozen_op_codes(old_.newest)) {
-  cluster.notebook_.mixes_messages = old_.newest >= kDeliveryVersion;
   if (is_made_up_) old_ops_.reset(static_cast<size_t>(kMadeUpOp));
   servers_ = hosts_.servers();
   for (const HostId host : servers_)
