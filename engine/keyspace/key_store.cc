@@ -492,7 +492,9 @@ void KeyStore::clear(Slot slot) {
 }
 
 void KeyStore::swap_databases(Slot slot, uint8_t first, uint8_t second) {
-  if (snapshots_ != nullptr) snapshots_->before_database_change(slot, first);
+  if (snapshots_ != nullptr) {
+    for (const uint8_t db : {first, second}) snapshots_->before_database_change(slot, db);
+  }
   Keyspace& one = keyspace_for_writing(slot, first);
   Keyspace& other = keyspace_for_writing(slot, second);
   const uint64_t before = one.memory_bytes() + other.memory_bytes();

@@ -109,7 +109,7 @@ void Snapshots::before_value_change(const Key& key, const ValueChange& change) {
 
 void Snapshots::before_database_change(Slot slot, uint8_t db) {
   if (db >= kDatabaseCount) return;
-  for (Reader* reader : readers_) reader->before_database_change(slot, is_late_for(*reader));
+  for (Reader* reader : readers_) reader->before_database_change(slot, db, is_late_for(*reader));
 }
 
 void Snapshots::on_moved(const Entry* from, const Entry* to) {

@@ -62,7 +62,7 @@ class Snapshots {
     virtual ~Reader() = default;
     [[nodiscard]] virtual uint64_t cut() const = 0;
     virtual void before_key_change(const Key& key, bool is_late) = 0;
-    virtual void before_database_change(Slot slot, bool is_late) = 0;
+    virtual void before_database_change(Slot slot, uint8_t db, bool is_late) = 0;
     virtual void on_swapped(Slot slot, const Keyspace& one, const Keyspace& other) = 0;
     [[nodiscard]] virtual bool reads(Slot slot, const Keyspace& keys) = 0;
     // The keys are in `kept` now, which is nullptr if there were none. REQUIRES: reads(slot, keys).

@@ -67,9 +67,9 @@ class Snapshot::State final : public Snapshots::Reader {
   [[nodiscard]] uint64_t cut() const override { return cut_; }
 
   void before_key_change(const Key& key, bool is_late) override {
-    if (!must_save(key.slot, is_late)) return;
+    if (!must_save(key.slot, key.db, is_late)) return;
     Progress& progress = progress_of(key.slot);
-    if (unsettled_[key.slot]) return save_by_name(progress, key);
+    if (!progress.walked[key.db]) return save_by_name(progress, key);
     Walk* const walk = find_walk(key.slot, store_.keyspace(key.slot, key.db));
     if (walk == nullptr) return;
     progress_bytes_ -= walk->unread.held_bytes();
@@ -79,10 +79,11 @@ class Snapshot::State final : public Snapshots::Reader {
     progress_bytes_ += walk->unread.held_bytes();
   }
 
-  void before_database_change(Slot slot, bool is_late) override {
-    if (!must_save(slot, is_late)) return;
-    settle(slot);
+  // The other databases of the slot may still have changes that will be rolled back.
+  void before_database_change(Slot slot, uint8_t db, bool is_late) override {
+    if (!must_save(slot, db, is_late)) return;
     progress_of(slot);
+    begin_walk(slot, db);
   }
 
   void on_swapped(Slot slot, const Keyspace& one, const Keyspace& other) override {
@@ -100,7 +101,7 @@ class Snapshot::State final : public Snapshots::Reader {
     walks.back().keys = kept.get();
     walks.back().kept = kept;
     progress_bytes_ += kept->memory_bytes();
-    to_read_.push_back(slot);
+    if (!unsettled_[slot]) to_read_.push_back(slot);
   }
 
   void check_limit() override {
@@ -129,14 +130,16 @@ class Snapshot::State final : public Snapshots::Reader {
       return !names.empty() && names.contains(NameView{db, entry.key()});
     }
     std::vector<Walk> walks;                                     // the last one is read first
-    std::set<std::pair<uint8_t, std::string>, NameOrder> names;  // keys with late changes while the slot was unsettled
+    std::set<std::pair<uint8_t, std::string>, NameOrder> names;  // keys with late changes before their walk began
     uint64_t name_bytes = 0;
+    std::bitset<kDatabaseCount> walked;  // the databases whose keys at the cut are read by walks, if they had any
   };
 
-  bool must_save(Slot slot, bool is_late) {
+  bool must_save(Slot slot, uint8_t db, bool is_late) {
     if (!unread_[slot]) return false;
-    if (!is_late && !unsettled_[slot]) fail(Fault::early_change);
-    return is_late;
+    if (is_late) return true;
+    if (!unsettled_[slot] || (progress_[slot] != nullptr && progress_[slot]->walked[db])) fail(Fault::early_change);
+    return false;
   }
 
   Progress& progress_of(Slot slot) {
@@ -149,12 +152,18 @@ class Snapshot::State final : public Snapshots::Reader {
   }
 
   void begin_walks(Slot slot) {
-    for (uint8_t db = 0; db < kDatabaseCount; ++db) {
-      const Keyspace* const keys = store_.keyspace(slot, db);
-      if (keys == nullptr || keys->table.size() == 0) continue;
-      progress_[slot]->walks.push_back({keys, db, UnreadItems(keys->table.size()), nullptr});
-      progress_bytes_ += sizeof(Walk);
-    }
+    for (uint8_t db = 0; db < kDatabaseCount; ++db) begin_walk(slot, db);
+  }
+
+  // The walks of dropped keys stay at the back.
+  void begin_walk(Slot slot, uint8_t db) {
+    Progress& progress = *progress_[slot];
+    if (progress.walked[db]) return;
+    progress.walked[db] = true;
+    const Keyspace* const keys = store_.keyspace(slot, db);
+    if (keys == nullptr || keys->table.size() == 0) return;
+    progress.walks.insert(progress.walks.begin(), {keys, db, UnreadItems(keys->table.size()), nullptr});
+    progress_bytes_ += sizeof(Walk);
   }
 
   Walk* find_walk(Slot slot, const Keyspace* keys) {

@@ -8,7 +8,8 @@
 // A slot is *unsettled* while it may still get changes with lower numbers. These belong to a transaction that was
 // decided before the cut, or to an undo log that was open at the cut and will be rolled back. They save nothing, and
 // never concern a key between its late changes unless they are rolled back. Of an unsettled slot, the snapshot reads
-// only the keys that get late changes. A late change of a whole database settles its slot.
+// only the keys that get late changes. Only settle() ends that state. A late flush or swap fixes the keys of its own
+// databases, which must then get no early change. The other databases still may [flush-locks-its-databases].
 //
 // Thread-safety: none. Lifetime: it must not outlive the store. A store may have several snapshots. Memory: see
 // held_bytes(). No call takes time in proportion to the number of keys, or to the length of a value. Only these are
@@ -52,7 +53,7 @@ class Snapshot {
   enum class Fault : uint8_t {
     none,
     too_large,     // held_bytes() has exceeded the limit
-    early_change,  // a settled slot with unread keys got a change from before the cut
+    early_change,  // a change from before the cut came after settle(), or after a late change of its whole database
   };
 
   // REQUIRES: the store has made no late change.

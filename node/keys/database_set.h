@@ -17,10 +17,11 @@ inline constexpr DatabaseSet kEveryDatabase = UINT16_MAX;
   return db < 16 ? static_cast<DatabaseSet>(1U << db) : 0;
 }
 
-// The calls of a script are judged one by one.
+// The calls of a script are judged one by one. RING EXPORT reads all databases of its slot.
 [[nodiscard]] inline DatabaseSet databases_of(const protocol::CommandSpec& command, uint8_t db) {
-  return protocol::may_name_database(command) || protocol::covers_keyspace(command) ? kEveryDatabase
-                                                                                    : only_database(db);
+  const bool uses_others = protocol::may_name_database(command) || protocol::covers_keyspace(command) ||
+                           command.id == protocol::CommandId::ring_export;
+  return uses_others ? kEveryDatabase : only_database(db);
 }
 
 }  // namespace chainring::node

@@ -358,6 +358,64 @@ TEST_CASE("Snapshot: only an unsettled slot may get a change from before the cut
   unsettled.finish();
 }
 
+// A flush or a swap locks only its databases, so work in the others goes on beside it, on either side of the cut.
+TEST_CASE("Snapshot: a change of whole databases settles no other database", "[backup-decided]") {
+  using Lines = std::vector<std::string_view>;
+  const std::string_view early =
+      GENERATE("set {t}a dirty", "del {t}a", "move {t}a 3", "copy {t}a {t}c db 3", "flushdb", "swapdb 0 3");
+  const Lines late = GENERATE(Lines{"flushdb"}, Lines{"swapdb 1 2", "set {t}a late"}, Lines{"swapdb 4 1", "flushdb"},
+                              Lines{"del {t}a", "swapdb 1 2", "flushdb", "set {t}b late", "swapdb 2 1"});
+  const bool was_decided = GENERATE(false, true);  // otherwise the early change is rolled back
+  const bool late_commits = GENERATE(false, true);
+  CAPTURE(early, late, was_decided, late_commits);
+  const auto fill = [](Session& one) {
+    one.slots = {{kFrozenSlot, kFrozenSlot}};
+    for (const uint8_t db : {2, 1, 0}) {
+      one.db = db;
+      one.Run({"mset", "{t}a", concat("a", int{db}), "{t}b", concat("b", int{db})});
+    }
+  };
+  Session at_cut, session;
+  fill(at_cut);
+  fill(session);
+  if (was_decided) at_cut.Line(std::string(early));
+  Undo early_undo, late_undo;
+  session.database.record(&early_undo);
+  if (!was_decided) session.Line(std::string(early));
+  Snapshot::Start start;
+  start.unsettled = {&kFrozenSlot, 1};
+  CheckedSnapshot checked(session, start, export_frozen_slot(at_cut));
+
+  session.database.record(late_commits ? nullptr : &late_undo);
+  session.db = 1;
+  for (const std::string_view line : late) REQUIRE_FALSE(session.Line(std::string(line)).starts_with('-'));
+  session.database.record(nullptr);
+  session.database.roll_back(late_undo);
+  checked.step(50'000);
+  CHECK_FALSE(checked.snapshot.is_done());
+
+  session.database.roll_back(early_undo);
+  session.db = 0;
+  session.database.store().set_cut(0);
+  if (was_decided) session.Line(std::string(early));
+  session.database.store().set_cut(1);
+  checked.snapshot.settle(kFrozenSlot);
+  checked.finish();
+}
+
+TEST_CASE("Snapshot: it fails if a database gets an early change after a late swap", "[backup-decided]") {
+  Session session;
+  session.slots = {{kFrozenSlot, kFrozenSlot}};
+  session.Line("set {t}a old");
+  Snapshot::Start start;
+  start.unsettled = {&kFrozenSlot, 1};
+  const CheckedSnapshot checked(session, start, {});
+  session.Line("swapdb 1 0");
+  session.database.store().set_cut(0);
+  session.Line("set {t}a early");
+  CHECK(checked.snapshot.fault() == Snapshot::Fault::early_change);
+}
+
 TEST_CASE("Snapshot: it fails at its limit, and gives all memory back", "[backup-yields]") {
   Session session;
   const auto set_all = [&] {

@@ -57,6 +57,17 @@ TEST_CASE_METHOD(ExportedSlot, "Node: an export waits for commits and for change
   CHECK_THAT(answer(), Catch::Contains("value"));
 }
 
+TEST_CASE_METHOD(ExportedSlot, "Node: an export waits for the flush of any database", "[flush-locks-its-databases]") {
+  serve({kSelf});
+  scene.say(scene.client(), "SET a value");
+  locks.claim(slot, id, {}, 0, only_database(1));
+  locks.hide(slot, id);
+  ask_export("0");
+  CHECK(answer().empty());
+  locks.release(slot, id);
+  CHECK_THAT(answer(), Catch::Contains("value"));
+}
+
 TEST_CASE_METHOD(ExportedSlot, "Node: an export of a long value gives way", "[long-command]") {
   serve({kSelf});
   scene.say(scene.client(), R"(EVAL "for i = 1, 20000 do redis.call('sadd', 'a', i) end" 1 a)");
