@@ -65,15 +65,23 @@ TEST_CASE("Move: it ends only when a large value is complete, and leaves no memo
 }
 
 TEST_CASE("Move: it ends only when the new slot has carried out the last sweep", "[move-ends-usable]") {
-  MoveScene scene;
-  // The outcome of a sweep takes longer than the report of the previous slot to the coordinators.
-  for (const HostId node : scene.hosts().nodes()) {
-    for_each_path({node}, scene.hosts().nodes(),
-                  [&](HostId from, HostId to) { scene.world().delay_path(from, to, 60 * kMicrosPerMilli); });
-  }
+  MoveScene scene(Shape{.nodes = 3, .routers = 1}, 1);
+  REQUIRE(scene.say({"FLUSHALL"}) == "OK");
+  const HostId to = scene.member("app", 0);
+  std::string key = "app:";
+  while (scene.member(key, 0) == to) key += 'x';
+  const HostId from = scene.member(key, 0);
+  REQUIRE(scene.say({"SET", key, "moved"}) == "OK");
+  // The outcome is delayed once the vote is on its way, so the previous slot could report first.
+  scene.world().delay_path(to, from, 20 * kMicrosPerMilli);
   scene.begin_move();
+  scene.wait([&] { return !scene.hosts().node(to)->store().locks().recorded(protocol::slot_of("app")).empty(); });
+  scene.world().delay_path(from, to, 200 * kMicrosPerMilli);
+  scene.pass_ms(150);
+  CHECK(scene.ring().is_moving_keys());
+  scene.world().delay_path(from, to, 0);
   scene.wait([&] { return !scene.ring().is_moving_keys(); });
-  CHECK(scene.arrived() == MoveScene::kJobs);
+  CHECK(scene.arrived() == 1);
 }
 
 TEST_CASE("Move: a request finds a key that no sweep has reached", "[fetch-before-use]") {
