@@ -31,7 +31,7 @@ void fill_in(SurveyedCoordinator& one, Millis timeout) {
 // A recovery destroys all locks. So it is named only when the answers show that no leader can have the cluster.
 std::string next_step_text(const std::vector<SurveyedCoordinator>& coordinators, size_t majority) {
   size_t empty = 0, voting = 0;
-  std::string missing, leader;
+  std::string missing, leader, went_back;
   for (const SurveyedCoordinator& one : coordinators) {
     if (one.state == ReplicaState::leader && !one.has_cluster) {
       return "They have a leader, but no cluster. If they were started with `founding = \"recover\"`, they are waiting "
@@ -41,6 +41,7 @@ std::string next_step_text(const std::vector<SurveyedCoordinator>& coordinators,
       leader = one.leader;
     if (one.state == ReplicaState::waiting) ++empty;
     if (one.state == ReplicaState::follower) ++voting;
+    if (one.state == ReplicaState::went_back) append_listed(went_back, one.name);
     if (!one.state) append_listed(missing, one.name);
   }
   if (!leader.empty()) {
@@ -52,6 +53,12 @@ std::string next_step_text(const std::vector<SurveyedCoordinator>& coordinators,
   if (coordinators.size() - empty < majority) {
     return "Too many coordinators have empty directories, so the others cannot elect a leader. Start them with their "
            "own directories. If these are lost for good, see `chainring recover --help`.\n";
+  }
+  if (voting < majority && !went_back.empty() && (!missing.empty() || empty > 0)) {
+    return concat(
+        "The disk of ", went_back,
+        " went back to an earlier state, so the others cannot elect a leader with it. Start all coordinators, "
+        "each with its own directory. If one is lost for good, see `chainring recover --help`.\n");
   }
   if (voting < majority && !missing.empty()) {
     return concat("Start ", missing, " again, each with its own directory. Nothing is served until ", majority,

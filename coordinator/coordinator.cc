@@ -199,9 +199,12 @@ Status Coordinator::readiness(Now now) const {
   if (!group_.replica().founded()) return health(now);
   if (group_.role() != GroupRole::voter)
     return unready("this coordinator does not vote; its log and chainring status say how to add it to the group");
-  if (group_.replica().leader() == raft::kNobody) return unready("this coordinator knows no leader");
-  return group_.replica().core()->is_up_to_date() ? Status()
-                                                  : unready("this coordinator is catching up with the leader");
+  const raft::Core& core = *group_.replica().core();
+  if (core.went_back())
+    return unready("the disk of this coordinator went back; it catches up when all coordinators are running");
+  if (core.leader() == raft::kNobody) return unready("this coordinator knows no leader");
+  const bool keeps_up = core.is_up_to_date() && !group_.is_too_late(core.lag());
+  return keeps_up ? Status() : unready("this coordinator is catching up with the leader");
 }
 
 void Coordinator::on_count_file(const Result<std::string>& contents, Micros read_at) {

@@ -37,6 +37,7 @@ void Leader::refresh_peers() {
     Progress peer;
     peer.next = log_.last_index() + 1;
     peer.last_contact = now_;
+    peer.pace = Pace(now_);
     peers_.emplace(server, std::move(peer));
   };
   for (const ServerId server : configuration().voters) add(server);
@@ -85,7 +86,7 @@ Status Leader::check_voters(const Configuration& to) const {
 
 bool Leader::has_caught_up(ServerId server) const {
   const Progress* peer = progress(server);
-  if (peer == nullptr) return false;
+  if (peer == nullptr || peer->doubt != 0) return false;
   return answers(*peer) && peer->match > 0 && peer->match + options_.limits.lag_entries_max >= log_.last_index();
 }
 
@@ -110,14 +111,18 @@ Status Leader::transfer_leadership(ServerId to, Micros timeout) {
 void Leader::continue_transfer() {
   if (!handing_over()) return;
   const Progress* peer = progress(transfer_.to);
-  if (peer != nullptr && peer->match == log_.last_index()) send(MessageType::timeout_now, transfer_.to);
+  if (peer == nullptr || peer->doubt != 0) return;
+  if (peer->match == log_.last_index()) send(MessageType::timeout_now, transfer_.to);
 }
 
 bool Leader::tick(Micros now) {
   now_ = now;
   // A stall of the leader itself must not count as silence of its peers.
   const Micros stall = std::max<Micros>(0, now_ - heartbeat_due_);
-  for (auto& [id, peer] : peers_) peer.last_contact += stall;
+  for (auto& [id, peer] : peers_) {
+    peer.last_contact += stall;
+    peer.pace.excuse(stall);
+  }
   // 6.2: a leader that cannot reach a majority must not hold its clients for ever.
   if (now_ >= quorum_check_from_ && now_ >= quorum_of(&Progress::last_contact, now_) + options_.election_us)
     return false;
@@ -138,6 +143,12 @@ void Leader::on_reply(const Message& m) {
   if (found == peers_.end()) return;
   Progress& peer = found->second;
   peer.last_contact = now_;
+  if (m.round < peer.first_round) return;  // it may tell of entries that the peer has forgotten since
+  peer.went_back = m.went_back;
+  if (std::exchange(peer.doubt, m.doubt) != m.doubt) {
+    if (m.doubt != 0) return forget_log_of(peer);
+    advance_commit();
+  }
   if (m.note_term == term_) peer.note = std::max(peer.note, m.note);
   if (m.type == MessageType::append_reply) return on_append_reply(m, peer);
   if (peer.state != Progress::State::snapshot || m.index != peer.snapshot_index) return;
@@ -145,6 +156,21 @@ void Leader::on_reply(const Message& m) {
   // round.
   if (m.offset > peer.snapshot_offset) peer.chunk_sent = false;
   peer.snapshot_offset = m.offset;
+}
+
+// The peer may have lost entries that it has acknowledged.
+void Leader::forget_log_of(Progress& peer) {
+  peer.match = 0;
+  peer.become_probe(log_.last_index() + 1);
+  peer.first_round = round_ + 1;
+  peer.owed = log_.last_index();
+  wants_round_ = true;
+}
+
+// [doubt-until-safe]. The peer has every entry again that it may have acknowledged. And every voter was still in this
+// term after the doubt began, so no candidate of a later term can hold a vote that the peer has forgotten.
+bool Leader::may_count_again(const Progress& peer) const {
+  return peer.match >= peer.owed && least_of(&Progress::round, round_) >= peer.first_round;
 }
 
 void Leader::on_append_reply(const Message& m, Progress& peer) {
@@ -157,14 +183,21 @@ void Leader::on_append_reply(const Message& m, Progress& peer) {
   const bool progressed = peer.acknowledge(m.index);
   const bool past_snapshot = peer.state == Progress::State::snapshot && peer.match >= log_.base();
   if (peer.state == Progress::State::probe || past_snapshot) peer.become_replicate();
+  if (peer.doubt == 0) peer.pace.note(peer.match, std::max(stable_, committed_), now_);
   if (!progressed) return;
+  peer.match_round = round_;
   advance_commit();
   continue_transfer();
 }
 
 void Leader::on_refused_append(const Message& m, Progress& peer) {
   if (peer.state == Progress::State::snapshot) return;
-  if (m.index <= peer.match) return;  // an old refusal: the peer has matched since
+  // Either the refusal is old and the peer has matched since, or its disk went back. A later round tells which.
+  if (m.index <= peer.match) {
+    if (m.round > peer.match_round) return forget_log_of(peer);
+    wants_round_ = wants_round_ || round_ == peer.match_round;
+    return;
+  }
   const bool probing = peer.state == Progress::State::probe;
   if (probing && m.index != peer.next - 1) return;  // the answer to another probe
   const Index agreement = log_.last_agreement(m.hint, m.log_term);
@@ -205,7 +238,8 @@ void Leader::fail_reads() {
 bool Leader::send_to_peers() {
   const bool heartbeat = std::exchange(heartbeat_now_, false);
   // A peer that answers a round sent after a chunk has received the chunk, or will never receive it.
-  const bool new_round = reads_need_round() || (heartbeat && sending_snapshot());
+  const bool new_round = needs_round() || (heartbeat && sending_snapshot());
+  wants_round_ = false;
   if (new_round) ++round_;
   const auto lacks_commit = [this](const Progress& peer) {
     return peer.state == Progress::State::replicate && peer.commit_sent < committed_;
@@ -252,6 +286,7 @@ Message& Leader::send_append(ServerId id, Progress& peer) {
   m.log_term = placed ? *log_.term_at(m.index) : 0;
   m.commit = committed_;
   m.round = round_;
+  if (peer.doubt != 0 && may_count_again(peer)) m.doubt = peer.doubt;
   if (placed) peer.commit_sent = committed_;
   return m;
 }
@@ -270,6 +305,7 @@ void Leader::send_chunk(ServerId id, Progress& peer) {
   m.log_term = snapshot.term;
   m.configuration = snapshot.configuration;
   m.offset = peer.snapshot_offset;
+  m.round = round_;
   peer.chunk_sent = true;
   peer.chunk_round = round_;
 }
@@ -293,7 +329,7 @@ bool Leader::finish_removals() {
   std::erase_if(peers_, [&](const auto& item) { return !is_member(configuration(), item.first); });
   if (is_voter(configuration(), options_.id)) return true;
   for (const ServerId voter : configuration().voters) {
-    if (progress(voter)->match != log_.last_index()) continue;
+    if (progress(voter)->match != log_.last_index() || progress(voter)->doubt != 0) continue;
     send(MessageType::timeout_now, voter);
     break;
   }

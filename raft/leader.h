@@ -12,6 +12,7 @@
 #include "raft/entry_log.h"
 #include "raft/limits.h"
 #include "raft/message.h"
+#include "raft/pace.h"
 #include "raft/quorum.h"
 
 namespace chainring::raft {
@@ -55,6 +56,15 @@ struct Progress {
   Micros last_contact = 0;  // when the peer last answered in this term
   uint64_t round = 0;       // the newest round of reads that the peer has answered
   int64_t note = 0;         // the greatest heartbeat note in the peer's answers
+  Pace pace;                // it is not level while it is in doubt
+
+  // [doubt-until-safe]
+  uint64_t doubt = 0;  // these two are from its last answer
+  bool went_back = false;
+  uint64_t match_round = 0;  // the newest round that was begun when `match` last grew
+  // Since the leader last gave up what it knew of the peer's log: the first round, and the last entry at that time.
+  uint64_t first_round = 0;
+  Index owed = 0;
 
   void become_probe(Index first) {
     ASSERT(first > match, "what matches is not sent again");
@@ -114,12 +124,12 @@ class Leader {
 
   [[nodiscard]] Index first_index() const { return first_index_; }  // of the no-op that opens the term
   [[nodiscard]] Micros next_tick() const { return std::min(heartbeat_due_, commit_notice_due_); }
-  [[nodiscard]] bool has_work() const { return commit_notice_due_ <= now_ || reads_need_round(); }
+  [[nodiscard]] bool has_work() const { return commit_notice_due_ <= now_ || needs_round(); }
   [[nodiscard]] int64_t quorum_note(int64_t own) const { return quorum_of(&Progress::note, own); }
   [[nodiscard]] const Progress* progress(ServerId peer) const;  // nullptr for a server that is no peer
   // Whether a snapshot is being sent to a peer that answers. A newer snapshot would make the transfer begin again.
   [[nodiscard]] bool sending_snapshot() const;
-  // Whether a peer answers, and lacks at most lag_entries_max entries.
+  // Whether a peer answers, is in no doubt, and lacks at most lag_entries_max entries.
   [[nodiscard]] bool has_caught_up(ServerId server) const;
   // Whether a transfer is under way. It ends with the leadership, or after its timeout.
   [[nodiscard]] bool handing_over() const { return transfer_.to != kNobody; }
@@ -134,19 +144,34 @@ class Leader {
     Micros deadline = 0;
   };
 
-  // The greatest value of the field that a majority of the voters has reached.
+  // The greatest value of the field that a majority of the voters has reached. A voter in doubt counts only with what
+  // all voters have reached [doubt-until-safe].
   template <class T>
   [[nodiscard]] T quorum_of(T Progress::* field, T own) const {
-    return quorum_value(configuration().voters,
-                        [&](ServerId id) { return id == options_.id ? own : peers_.at(id).*field; });
+    return quorum_value(configuration().voters, [&](ServerId id) {
+      if (id == options_.id) return own;
+      const Progress& peer = peers_.at(id);
+      return peer.doubt == 0 ? peer.*field : least_of(field, own);
+    });
+  }
+  template <class T>
+  [[nodiscard]] T least_of(T Progress::* field, T own) const {
+    for (const ServerId id : configuration().voters) {
+      if (id != options_.id) own = std::min(own, peers_.at(id).*field);
+    }
+    return own;
   }
   [[nodiscard]] const Configuration& configuration() const { return log_.configuration(); }
   [[nodiscard]] bool answers(const Progress& peer) const { return now_ < peer.last_contact + options_.election_us; }
-  [[nodiscard]] bool reads_need_round() const { return !pending_.empty() && pending_.back().round > round_; }
+  [[nodiscard]] bool needs_round() const {
+    return wants_round_ || (!pending_.empty() && pending_.back().round > round_);
+  }
   Message& send(MessageType type, ServerId to) { return add_message(messages_, type, options_.id, to, term_); }
   [[nodiscard]] Index append_own(EntryKind kind, std::string data);
   void refresh_peers();
   [[nodiscard]] Status check_voters(const Configuration& to) const;
+  void forget_log_of(Progress& peer);
+  [[nodiscard]] bool may_count_again(const Progress& peer) const;
   void on_append_reply(const Message& m, Progress& peer);
   void on_refused_append(const Message& m, Progress& peer);
   void advance_commit();
@@ -173,6 +198,7 @@ class Leader {
   Micros heartbeat_due_ = now_ + options_.heartbeat_us;
   Micros quorum_check_from_ = 0;
   bool heartbeat_now_ = false;
+  bool wants_round_ = false;  // even if no read waits for one
   Micros commit_notice_due_ = kNever;
   uint64_t uncommitted_bytes_ = log_.bytes_after(committed_);
   Transfer transfer_;

@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/release.h"
 #include "raft/types.h"
 
 namespace chainring::raft {
@@ -41,7 +42,7 @@ struct Message {
   bool refused = false;  // replies
   // Vote: the leader itself asked for this election, so voters do not ignore it in the leader's favour.
   bool transfer = false;
-  uint64_t round = 0;  // append and its reply: the newest round of reads (6.4)
+  uint64_t round = 0;  // append, snapshot and their replies: the newest round of reads (6.4)
   // The greatest heartbeat note that the sender knows [lock-time]. Every message carries it, so that the winner of an
   // election knows the notes of all servers that voted for it. Notes are compared by note_term first. So a note that a
   // deposed leader sets by its own clock never replaces a later leader's.
@@ -55,9 +56,16 @@ struct Message {
   Configuration configuration;
   std::string chunk;
 
+  // Every message has the highest marks that its sender knows [rollback-noticed].
+  std::vector<Mark> marks;
+  // A reply names the doubt of its sender, or has 0. An append names the doubt that it ends [doubt-until-safe].
+  uint64_t doubt = 0;
+  bool went_back = false;  // replies: the sender knows that its disk went back
+
   void fields(auto& a) {
     a(type, from, to, term, index, log_term, commit, hint, refused, transfer, round, note, note_term, entries, offset,
       last_chunk, configuration, chunk);
+    if (a.version() >= kGrowthVersion) a(marks, doubt, went_back);
   }
   friend bool operator==(const Message&, const Message&) = default;
 };

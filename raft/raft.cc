@@ -1,6 +1,8 @@
 #include "raft/raft.h"
 
 #include <algorithm>
+#include <optional>
+#include <span>
 #include <tuple>
 #include <utility>
 
@@ -16,6 +18,14 @@ constexpr size_t kHeldMessagesMax = 256;
 constexpr int kQuickTerms = 2;
 constexpr int kDoublingsMax = 4;
 constexpr Micros kSyncRememberedFor = 60 * kMicrosPerSecond;
+// Within so many election timeouts, a leader and every server without a leader have spoken [doubt-until-safe].
+constexpr Micros kDoubtOfStartTimeouts = 2;
+
+// The disk can have a snapshot or entries of a later term than the hard state. No message was sent in that term yet.
+HardState with_term_of_log(const HardState& stored, const EntryLog& log) {
+  if (log.last_term() <= stored.term) return stored;
+  return {log.last_term(), stored.vote == kVoteUnknown ? kVoteUnknown : kNobody};
+}
 
 Status not_leading() { return {ErrorCode::unavailable, "this server does not lead the group"}; }
 
@@ -40,24 +50,26 @@ Core::Core(const CoreOptions& options, Random& random, const HardState& hard_sta
     : options_(options),
       random_(random),
       now_(now),
-      hard_state_(hard_state),
+      hard_state_(with_term_of_log(hard_state, log)),
       offered_hard_state_(hard_state),
       stable_hard_state_(hard_state),
       log_(std::move(log)),
       stable_(log_.last_index()),
       offered_(stable_),
       committed_(log_.snapshot().index),
-      applied_(committed_) {
+      applied_(committed_),
+      guard_(mark_of(hard_state_), kDoubtOfStartTimeouts * options.election_us, random) {
   ASSERT(options_.id != kNobody, "a server has an id");
   ASSERT(options_.heartbeat_us > 0, "a leader must be heard");
   ASSERT(options_.heartbeat_us < options_.election_us, "a leader must be heard before its followers lose patience");
-  // The disk can have a snapshot or entries of a later term than the hard state. No message was sent in that term yet.
-  if (log_.last_term() > hard_state_.term) hard_state_ = HardState{log_.last_term(), kNobody};
+  if (went_back()) guard_.note_rollback();
   reset_election_timer();
 }
 
 void Core::tick(Micros now) {
   now_ = std::max(now_, now);
+  guard_.tick(now_);
+  guard_.raise_own(mark_of(stable_hard_state_));
   if (lead_) {
     if (!lead_->tick(now_)) become_follower(term(), kNobody);
     return;
@@ -85,6 +97,9 @@ Micros Core::next_tick() const {
 void Core::step(const Message& m) {
   if (m.to != options_.id || m.from == options_.id || m.from == kNobody || !is_well_formed(m)) return;
   note_ = std::max(note_, Note{m.note_term, m.note});
+  check_marks(m);
+  // The doubt has to be on the disk before anything that could hide the rollback from the next process.
+  if (went_back() && stable_hard_state_.vote != kVoteUnknown) return;
   const bool asks_for_vote = m.type == MessageType::vote || m.type == MessageType::pre_vote;
   if (asks_for_vote && ignores_election(m)) return;
   if (m.term < term()) return answer_older_term(m);
@@ -107,9 +122,16 @@ void Core::step(const Message& m) {
       if (lead_) lead_->on_reply(m);
       return;
     case MessageType::timeout_now:
-      if (role_ == Role::follower && may_campaign()) begin_election(true);
+      if (role_ == Role::follower && may_campaign() && !is_in_doubt()) begin_election(true);
       return;
   }
+}
+
+Message& Core::send(MessageType type, ServerId to) {
+  Message& m = add_message(messages_, type, options_.id, to, term());
+  m.doubt = guard_.doubt();
+  m.went_back = went_back();
+  return m;
 }
 
 // A server that was cut off can have a greater term than the working leader. It has to tell the leader, or it could
@@ -165,6 +187,7 @@ void Core::persisted() {
   if (stable_hard_state_ != offered_hard_state_) election_deadline_ += time_for_syncs(2);
   stable_ = std::exchange(syncing_, std::nullopt).value_or(stable_);
   stable_hard_state_ = offered_hard_state_;
+  guard_.raise_own(mark_of(stable_hard_state_));
   if (lead_) lead_->persisted(stable_);
 }
 
@@ -189,6 +212,7 @@ std::vector<Message> Core::take_messages() {
   const auto send_now = [&](Message m) {
     m.note = note_.value;
     m.note_term = note_.term;
+    m.marks.assign(guard_.marks().begin(), guard_.marks().end());
     if (is_acknowledgement(m)) {
       answered_round_ = m.round;
       answered_at_ = now_;
@@ -269,11 +293,40 @@ Status Core::transfer_leadership(ServerId to) {
 
 int64_t Core::quorum_note() const { return lead_ ? lead_->quorum_note(note_.term == term() ? note_.value : 0) : 0; }
 
+// ---- a disk that went back [rollback-noticed, doubt-until-safe]
+
+Mark Core::mark_of(const HardState& hard_state) const {
+  return {options_.id, hard_state.term, log_.matches(stable_, hard_state.term) ? stable_ : 0,
+          hard_state.vote != kNobody};
+}
+
+void Core::remember_marks(std::span<const Mark> marks) {
+  for (const Mark& mark : marks) guard_.remember(mark);
+}
+
+void Core::check_marks(const Message& m) {
+  const std::optional<Mark> forgotten = guard_.hear(m.marks, configuration(), now_);
+  if (!forgotten || (went_back() && forgotten->term <= term())) return;
+  become_follower(forgotten->term, kNobody);
+  messages_.clear();
+  hard_state_.vote = kVoteUnknown;
+  guard_.note_rollback();
+}
+
+// The term has its leader, so a vote for it rules out a second one.
+void Core::end_doubt(ServerId leader) {
+  if (went_back()) hard_state_.vote = leader;
+  guard_.end_doubt();
+  guard_.raise_own(mark_of(stable_hard_state_));
+}
+
 // ---- elections: pre-vote, vote, and which requests a server ignores (3.4, 4.2.3, 9.6)
 
 // A server still campaigns while the entry that removes it is not committed: it may be the only electable server that
 // has this entry (4.2.2). Once it knows that the removal is committed, it does not campaign.
 bool Core::may_campaign() const {
+  // Another server has noticed the rollback, so the group has grown since this log ended.
+  if (went_back() && configuration().voters.size() == 1) return false;
   if (is_voter(configuration(), options_.id)) return true;
   const Index changed = log_.configuration_index();
   return changed > committed_ && is_voter(log_.configuration_at(changed - 1), options_.id);
@@ -294,7 +347,7 @@ void Core::reset_election_timer() {
 
 void Core::enter_term(Term term, ServerId vote) {
   incoming_.reset();
-  hard_state_ = HardState{term, vote};
+  hard_state_ = HardState{term, went_back() ? kVoteUnknown : vote};
   leaderless_terms_ = std::min(leaderless_terms_ + 1, kQuickTerms + kDoublingsMax);
 }
 
@@ -332,6 +385,8 @@ void Core::begin_election(bool transfer) {
 
 void Core::ask_for_votes(MessageType type, Term term, bool transfer) {
   granted_ = {options_.id};
+  granted_surely_.clear();
+  if (!is_in_doubt()) granted_surely_.push_back(options_.id);
   refused_.clear();
   for (const ServerId voter : configuration().voters) {
     if (voter == options_.id) continue;
@@ -346,14 +401,16 @@ void Core::ask_for_votes(MessageType type, Term term, bool transfer) {
 
 void Core::on_vote_request(const Message& m) {
   const bool real = m.type == MessageType::vote;
-  const bool free = real ? hard_state_.vote == kNobody && leader_ == kNobody : m.term > term();
+  // A server that went back may vote twice. Its vote counts only in a unanimous election, which has no other candidate.
+  const bool has_vote = went_back() ? role_ != Role::candidate : hard_state_.vote == kNobody;
+  const bool free = real ? has_vote && leader_ == kNobody : m.term > term();
   // 3.6.1: a server that lacks an entry that may be committed must not lead.
   const bool up_to_date = std::tie(m.log_term, m.index) >= std::make_tuple(log_.last_term(), log_.last_index());
   const bool again = real && hard_state_.vote == m.from;
   Message& reply = send(real ? MessageType::vote_reply : MessageType::pre_vote_reply, m.from);
   reply.refused = !(up_to_date && (free || again));
   if (!reply.refused && real) {
-    hard_state_.vote = m.from;
+    if (!went_back()) hard_state_.vote = m.from;
     reset_election_timer();
   }
   if (!reply.refused && !real) reply.term = m.term;
@@ -369,17 +426,28 @@ void Core::on_vote_reply(const Message& m) {
   };
   if (known(granted_) || known(refused_)) return;
   answers.push_back(m.from);
+  if (!m.refused && m.doubt == 0) granted_surely_.push_back(m.from);
   count_ballot();
 }
 
+// The winner of a unanimous election has every entry that any disk has kept, and a later term than any.
+Ballot Core::ballot() const {
+  const std::vector<ServerId>& voters = configuration().voters;
+  const auto has_granted = [this](ServerId voter) { return std::ranges::count(granted_, voter) != 0; };
+  if (std::ranges::all_of(voters, has_granted)) return Ballot::won;
+  const Ballot of_the_sure = count_votes(voters, granted_surely_, refused_);
+  return of_the_sure == Ballot::won && is_in_doubt() ? Ballot::pending : of_the_sure;
+}
+
 void Core::count_ballot() {
-  switch (count_votes(configuration().voters, granted_, refused_)) {
+  switch (ballot()) {
     case Ballot::pending:
       return;
     case Ballot::lost:
       return become_follower(term(), kNobody);
     case Ballot::won:
       if (role_ != Role::candidate) return begin_election(false);
+      end_doubt(options_.id);
       role_ = Role::leader;
       leader_ = options_.id;
       lead_.emplace(options_, term(), log_, stable_, committed_, messages_, reads_, now_);
@@ -401,6 +469,8 @@ void Core::follow(const Message& m) {
 void Core::on_append(const Message& m) {
   follow(m);
   if (!fault_.ok()) return;
+  if (is_in_doubt() && m.doubt == guard_.doubt()) end_doubt(m.from);
+  pace_.note(std::min(stable_, committed_), m.commit, now_);
   if (m.commit <= committed_) up_to_date_in_ = term();
   // Entries that are committed here are in every later leader's log (3.6.3), so they match without a comparison.
   if (m.index < committed_) return acknowledge(m, committed_);

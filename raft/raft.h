@@ -18,15 +18,21 @@
 // election must never depend on such a server. So a server becomes a voter only when it has the log, and a change of
 // the group is refused when the remaining majority has not caught up.
 //
+// A server that has just started, or whose disk went back, is in doubt. Its votes and acknowledgements count only
+// together with those of all voters [doubt-until-safe].
+//
 // Thread-safety: none; one owner. Messages from peers are checked, never trusted.
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "base/random.h"
 #include "raft/leader.h"
+#include "raft/pace.h"
+#include "raft/rollback_guard.h"
 
 namespace chainring::raft {
 
@@ -60,6 +66,9 @@ class Core {
   void set_note(int64_t note);
   // The entries up to `index` are known to be committed. REQUIRES: log() has them, and role() is not leader.
   void commit_to(Index index);
+  // All servers understand marks and doubts from now on. A message with marks has the same effect.
+  void allow_marks() { guard_.turn_on(); }
+  void remember_marks(std::span<const Mark> marks);  // from an earlier life
 
   // --- outputs, in the order of a turn
   [[nodiscard]] bool has_work() const;
@@ -85,10 +94,15 @@ class Core {
   [[nodiscard]] ServerId leader() const { return leader_; }
   // Whether this server leads, and has committed and applied an entry of its own term.
   [[nodiscard]] bool leading() const { return lead_ && applied_ >= lead_->first_index(); }
-  // Whether this server leads, or follows a leader and has once held all entries that this leader had committed.
+  // Whether this server leads, or counts as a follower and has once held all entries that its leader had committed.
   [[nodiscard]] bool is_up_to_date() const {
-    return leading() || (role_ == Role::follower && leader_ != kNobody && up_to_date_in_ == term());
+    return leading() || (role_ == Role::follower && leader_ != kNobody && up_to_date_in_ == term() && !is_in_doubt());
   }
+  // How long ago the disk of this follower last had all that was committed.
+  [[nodiscard]] Micros lag() const { return lead_ ? 0 : pace_.lag(now_); }
+  [[nodiscard]] bool is_in_doubt() const { return guard_.doubt() != 0; }
+  [[nodiscard]] bool went_back() const { return hard_state_.vote == kVoteUnknown; }  // and is still in doubt
+  [[nodiscard]] const RollbackGuard& guard() const { return guard_; }
   [[nodiscard]] Index committed() const { return committed_; }
   [[nodiscard]] Index applied() const { return applied_; }
   [[nodiscard]] Index stable() const { return stable_; }
@@ -118,12 +132,17 @@ class Core {
 
   [[nodiscard]] bool is_settled() const { return lead_ && committed_ >= lead_->first_index(); }
   void answer_older_term(const Message& m);
-  Message& send(MessageType type, ServerId to) { return add_message(messages_, type, options_.id, to, term()); }
+  Message& send(MessageType type, ServerId to);
   [[nodiscard]] bool is_blank() const { return configuration().voters.empty(); }
   [[nodiscard]] bool may_leave(const Message& m) const;
   [[nodiscard]] const Message* overdue_acknowledgement() const;
   void forget_from(Index index);
   void set_fault(std::string_view what);
+
+  // --- a disk that went back
+  [[nodiscard]] Mark mark_of(const HardState& hard_state) const;
+  void check_marks(const Message& m);
+  void end_doubt(ServerId leader);
 
   // --- elections
   [[nodiscard]] bool may_campaign() const;
@@ -138,6 +157,7 @@ class Core {
   void ask_for_votes(MessageType type, Term term, bool transfer);
   void on_vote_request(const Message& m);
   void on_vote_reply(const Message& m);
+  [[nodiscard]] Ballot ballot() const;
   void count_ballot();
 
   // --- a follower
@@ -169,6 +189,8 @@ class Core {
   SyncTimes sync_;
   Index committed_;
   Index applied_;
+  RollbackGuard guard_;
+  Pace pace_{now_};
 
   Role role_ = Role::follower;
   ServerId leader_ = kNobody;
@@ -178,6 +200,7 @@ class Core {
   Micros campaign_began_at_ = 0;
   int leaderless_terms_ = 0;  // terms that this server has entered since it last knew a leader
   std::vector<ServerId> granted_;
+  std::vector<ServerId> granted_surely_;  // those of them that were in no doubt
   std::vector<ServerId> refused_;
   std::optional<Leader> lead_;  // set exactly while role_ is leader
   std::optional<IncomingSnapshot> incoming_;

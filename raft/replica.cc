@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
+#include "raft/storage/mark_file.h"
 #include "raft/storage/reservation.h"
 #include "raft/storage/reserved_log.h"
 #include "raft/storage/write_ahead_log.h"
@@ -62,7 +63,8 @@ struct Replica::State {
         disks(its_disks),
         random(source),
         machine(state_machine),
-        reservation(its_disks, given.reserved_unit_bytes) {}
+        reservation(its_disks, given.reserved_unit_bytes),
+        mark_file(its_disks.snapshots, given.election_us) {}
 
   void start_core(const HardState& hard_state, EntryLog entries, Micros start) {
     now = start;
@@ -103,6 +105,7 @@ struct Replica::State {
   std::unique_ptr<LogStore> log;
   ReservedLog* reserved = nullptr;  // the same object, if it is of this kind
   Reservation reservation;
+  MarkFile mark_file;
   bool may_reserve = false;
   LogStore::Work repair;  // until it has succeeded, the server takes no part in its group
   Micros repair_at = 0;
@@ -140,6 +143,9 @@ Result<std::unique_ptr<Replica>> Replica::open(const ReplicaOptions& options, Re
     EntryLog entries(SnapshotMark{contents.snapshot.index, contents.snapshot.term, contents.snapshot.configuration});
     for (Entry& entry : contents.entries) entries.append(std::move(entry));
     state->start_core(contents.hard_state, std::move(entries), now);
+    const auto marks = state->mark_file.load(disks.directory);
+    if (!marks) return marks.status();
+    state->core->remember_marks(*marks);
   }
   return std::unique_ptr<Replica>(new Replica(std::move(state)));
 }
@@ -170,6 +176,8 @@ Status Replica::State::try_repair() {
 }
 
 void Replica::allow_reserved_log() { state_->may_reserve = true; }
+
+void Replica::allow_marks() { state_->core->allow_marks(); }
 
 DiskSpace Replica::disk_space() const {
   if (state_->cannot_write()) return {.is_full = true};
@@ -217,7 +225,8 @@ Micros Replica::next_tick() const {
   if (state_->repair) return state_->repair_at;
   if (state_->has_disk_work()) return state_->now;
   const bool retries = state_->cannot_write() || state_->awaited_log_bytes != 0;
-  return std::min(state_->core->next_tick(), retries ? state_->now + kNoSpaceRetryInterval : kNever);
+  const Micros saves_marks = std::max(state_->now, state_->mark_file.next_tick(state_->core->guard().revision()));
+  return std::min({state_->core->next_tick(), saves_marks, retries ? state_->now + kNoSpaceRetryInterval : kNever});
 }
 
 void Replica::step(const Message& message) {
@@ -278,6 +287,7 @@ Status Replica::State::flush() {
   if (may_reserve) reservation.grow(state_bytes_needed(), log_bytes_needed(), now);
   if (Status status = continue_snapshot(); !status) return status;
   if (Status status = delete_needless_files(); !status) return status;
+  if (Status status = mark_file.keep(core->guard().marks(), core->guard().revision(), now); !status) return status;
   report_leadership();
   answer_reads();
   return {};

@@ -97,6 +97,9 @@ class Replica {
   // the directory afterwards.
   void allow_reserved_log();
   [[nodiscard]] DiskSpace disk_space() const;
+  // From now on the server sends and stores marks, and has doubts [rollback-noticed]. REQUIRES: founded(), and the
+  // messages are encoded in wire version 36 or later.
+  void allow_marks();
 
   // Sets the time for all calls of a turn: call it first.
   void tick(Micros now);

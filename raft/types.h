@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "base/ids.h"
@@ -18,6 +19,9 @@ using ServerId =
 using Term = uint64_t;
 using Index = uint64_t;  // the first entry has index 1
 inline constexpr ServerId kNobody = 0;
+// The vote of a server whose disk went back, and which may have voted for anybody. It stays in later terms until the
+// server counts again, so a restart does not end the doubt [doubt-until-safe].
+inline constexpr ServerId kVoteUnknown = UINT64_MAX;
 
 enum class EntryKind : uint8_t { data = 0, configuration = 1, no_op = 2 };
 
@@ -52,6 +56,19 @@ struct HardState {
   ServerId vote = kNobody;
   void fields(auto& a) { a(term, vote); }
   friend bool operator==(const HardState&, const HardState&) = default;
+};
+
+// How far the disk of a server has come. It never falls while the disk keeps what it has synced [rollback-noticed].
+struct Mark {
+  ServerId server = kNobody;
+  Term term = 0;
+  Index index = 0;  // of the last entry, if that is of this term, because only those are never replaced in it; else 0
+  bool has_voted = false;
+  void fields(auto& a) { a(server, term, index, has_voted); }
+  friend bool operator==(const Mark&, const Mark&) = default;
+  [[nodiscard]] bool is_before(const Mark& other) const {
+    return std::tie(term, index, has_voted) < std::tie(other.term, other.index, other.has_voted);
+  }
 };
 
 }  // namespace chainring::raft

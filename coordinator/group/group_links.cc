@@ -117,6 +117,8 @@ void GroupLinks::update_from_probe(Other& other, const protocol::Probe& probe, M
   append_place(other.places, other.announced);
   if (other.places.size() > kPlacesMax) other.places.erase(other.places.begin());
   if (!other.link->up()) other.link->set_address(other.announced, now);
+  // A coordinator that has just started waits only briefly for the marks of this one [rollback-noticed].
+  if (other.link->conn() == kNoConn) other.link->redial(other.announced, now);
 }
 
 void GroupLinks::note_contact(const raft::Message& message, Micros now) {

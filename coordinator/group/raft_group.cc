@@ -297,10 +297,12 @@ void RaftGroup::flush() {
   }
   // The saved version keeps an older program from taking the directory for an empty one [misfit-refuses].
   if (saved_version_ >= kDeliveryVersion) replica_->allow_reserved_log();
+  if (env_.version().is_known() && env_.version().current() >= kGrowthVersion) replica_->allow_marks();
   if (Status flushed = replica_->flush(); !flushed.ok()) return end(std::move(flushed));
   if (ended_) return;  // an entry could not be applied
   for (const raft::Message& message : replica_->take_messages()) links_.send(message, env_.transport);
   log_slow_sync();
+  log_rollback();
   watch_disk();
 }
 
@@ -311,6 +313,15 @@ void RaftGroup::log_slow_sync() {
   next_slow_sync_warning_ = env_.now.mono + kSlowSyncWarningInterval;
   env_.log.warning(concat("slow disk: a sync of the Raft log took at least ", sync_time() / kMicrosPerMilli,
                           " ms; locks, elections and failovers are delayed"));
+}
+
+void RaftGroup::log_rollback() {
+  const bool went_back = replica_->core()->went_back();
+  if (std::exchange(has_logged_rollback_, went_back) == went_back) return;
+  if (!went_back) return env_.log.info("this coordinator has caught up with what its disk had lost, and counts again");
+  env_.log.warning(
+      "the disk of this coordinator went back to an earlier state: it does not count until it has caught up, for which "
+      "all coordinators have to run");
 }
 
 void RaftGroup::set_leader(bool leading, raft::Term term, raft::ServerId leader) {
@@ -353,7 +364,10 @@ bool RaftGroup::hand_over() {
   const auto rank = [](const GroupLinks::Other& one) { return std::pair(one.matched, -one.matched_at); };
   const GroupLinks::Other* best = nullptr;
   for (const auto& other : links_.others()) {
-    const bool votes = raft::is_voter(replica_->configuration(), other->server);
+    const raft::Leader* const leader = replica_->core()->leadership();
+    const raft::Progress* const progress = leader == nullptr ? nullptr : leader->progress(other->server);
+    const bool votes =
+        raft::is_voter(replica_->configuration(), other->server) && progress != nullptr && progress->doubt == 0;
     if (votes && other->link->up() && (best == nullptr || rank(*other) > rank(*best))) best = other.get();
   }
   return best != nullptr && replica_->transfer_leadership(best->server).ok();
@@ -428,6 +442,7 @@ ReplicaState RaftGroup::replica_state() const {
     case GroupRole::voter:
       break;
   }
+  if (replica_->core()->went_back()) return ReplicaState::went_back;
   return leading_ ? ReplicaState::leader : ReplicaState::follower;
 }
 

@@ -94,6 +94,8 @@ class RaftGroup {
   [[nodiscard]] std::string name_of(raft::ServerId server) const;
   [[nodiscard]] bool has_heard_leader() const;
   [[nodiscard]] bool is_heard(const ListedCoordinator& listed) const;
+  // Whether a log that is so far behind the leader's does not keep up [laggards-named].
+  [[nodiscard]] bool is_too_late(Micros lag) const { return lag > kPatienceLeases * env_.micros(Setting::lease_ms); }
   [[nodiscard]] std::optional<Millis> clock_ahead(raft::ServerId server) const;  // as ClusterClock::ahead()
   // How long the last sync of the Raft log took, or the one in flight if that is longer. It is 0 after a minute without
   // a sync. The event loop measures it, so it includes a pause of this process during the sync.
@@ -120,6 +122,7 @@ class RaftGroup {
   void check_configured_list();
   void log_group_role();
   void log_slow_sync();
+  void log_rollback();
 
   const Environment& env_;
   const RingState& ring_;
@@ -149,6 +152,7 @@ class RaftGroup {
   WireVersion saved_version_ = 0;      // in that file
   Micros raises_from_ = 0;
   bool has_logged_old_node_ = false;
+  bool has_logged_rollback_ = false;
   std::optional<Status> ended_;
 };
 

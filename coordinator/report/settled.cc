@@ -20,7 +20,8 @@ std::string not_ready_text(std::string_view role, const auto& process) {
 
 std::string why_unsettled(const StatusSummary& status) {
   for (const StatusSummary::Problem& problem : status.problems) {
-    if (is_kind(problem, Problem::copies_without_room) || is_kind(problem, Problem::slots_lost))
+    if (is_kind(problem, Problem::copies_without_room) || is_kind(problem, Problem::slots_lost) ||
+        is_kind(problem, Problem::coordinator_behind))
       return printable(concat(problem.what, ". Next: ", problem.next));
   }
   if (status.scaling && !status.scaling->unsettled.empty()) return printable(status.scaling->unsettled);

@@ -8,7 +8,7 @@
 
 namespace chainring::coordinator {
 
-// Every slot must be served with all its copies, and no move may be due.
+// Every slot must be served with all its copies, no move may be due, and no coordinator may be behind.
 [[nodiscard]] std::string why_unsettled(const StatusSummary& status);
 // Besides, every process must be ready, so that the cluster can spare any one of them [one-at-a-time].
 [[nodiscard]] std::string why_none_can_stop(const StatusSummary& status);

@@ -21,7 +21,8 @@ BOOST_DEFINE_FIXED_ENUM_CLASS(CoordinatorState, uint8_t, unknown, leader, follow
                               unreachable)
 
 // A coordinator as it describes itself in INFO.
-BOOST_DEFINE_FIXED_ENUM_CLASS(ReplicaState, uint8_t, unknown, not_founded, waiting, learner, removed, follower, leader)
+BOOST_DEFINE_FIXED_ENUM_CLASS(ReplicaState, uint8_t, unknown, not_founded, waiting, learner, removed, follower, leader,
+                              went_back)
 
 // The reported form of protocol::MemberState.
 BOOST_DEFINE_FIXED_ENUM_CLASS(NodeState, uint8_t, unknown, joining, up, absent, leaving, gone)

@@ -111,7 +111,18 @@ CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
     const GroupLinks::Other* other = group_.links().find(listed.disk_id);
     const Micros heard_at = other == nullptr ? -1 : other->heard_at;
     const bool caught_up = group_.replica().core()->has_caught_up(listed.disk_id);
+    status.applied = other == nullptr ? 0 : other->matched;
+    const raft::Leader* const leader = group_.replica().core()->leadership();
+    const raft::Progress* const progress = leader == nullptr ? nullptr : leader->progress(listed.disk_id);
+    if (progress != nullptr && group_.is_heard(listed)) {
+      const Micros lag = progress->pace.lag(env_.now.mono);
+      if (progress->went_back || group_.is_too_late(lag)) {
+        status.behind = CoordinatorStatus::Behind{lag / kMicrosPerMilli, progress->went_back};
+        status.applied = progress->match;
+      }
+    }
     status.state = !group_.is_heard(listed) ? CoordinatorState::unreachable
+                   : status.behind          ? CoordinatorState::catching_up
                    : status.voter           ? CoordinatorState::follower
                    : caught_up              ? CoordinatorState::learner
                                             : CoordinatorState::catching_up;
@@ -119,7 +130,6 @@ CoordinatorStatus Reporter::status_of(const ListedCoordinator& listed) const {
       status.incarnation = hex(other->link->theirs().incarnation);
       if (status.state == CoordinatorState::follower && caught_up && !other->ending) status.ready = true;
     }
-    status.applied = other == nullptr ? 0 : other->matched;
     status.last_heard_ms = heard_at < 0 ? -1 : (env_.now.mono - heard_at) / kMicrosPerMilli;
   }
   status.clock_ahead_ms = group_.clock_ahead(listed.disk_id);

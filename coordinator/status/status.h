@@ -31,6 +31,12 @@ struct CoordinatorStatus : StatusReport::Coordinator {
   // The address of a process that has this name but another disk, and so is no member. No host: there is none.
   Address empty_at = {};
   std::string readmission = {};  // what readmit-coordinator does about that process; empty: the setting is off
+  // It is heard, but does not keep up with the leader's log [laggards-named].
+  struct Behind {
+    Millis lag_ms = 0;
+    bool went_back = false;
+  };
+  std::optional<Behind> behind = {};
 };
 
 [[nodiscard]] NodeState reported_state(protocol::MemberState state);

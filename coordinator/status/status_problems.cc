@@ -364,17 +364,36 @@ void find_failed_backup(const StatusFacts& facts, Findings& found) {
             "remove the cause, and make another backup with chainring export FILE or BGSAVE");
 }
 
+// [laggards-named]
+void add_laggard(const CoordinatorStatus& one, std::string_view left, Findings& found) {
+  if (!one.behind) return;
+  const std::string who = concat("coordinator ", one.name, " at ", one.host, ":", one.port);
+  if (one.behind->went_back) {
+    found.add(Problem::coordinator_behind,
+              concat("the disk of ", who, " went back to an earlier state, so it does not count yet: ", left),
+              "stop no other coordinator; it catches up by itself when all coordinators answer, so start or remove "
+              "those that do not");
+  } else {
+    found.add(Problem::coordinator_behind,
+              concat(who, " has not kept up with the leader for ", one.behind->lag_ms, " ms: ", left),
+              "stop no other coordinator; check its disk, its network and its log; if it does not catch up, start it "
+              "with an empty directory");
+  }
+}
+
 void find_missing_coordinators(const StatusFacts& facts, Findings& found) {
   const auto is_missing = [](const CoordinatorStatus& one) {
     return one.voter && one.state == CoordinatorState::unreachable;
   };
   const auto voters = std::count_if(facts.coordinators.begin(), facts.coordinators.end(),
                                     [](const CoordinatorStatus& one) { return one.voter; });
-  const auto missing = std::count_if(facts.coordinators.begin(), facts.coordinators.end(), is_missing);
+  const auto available = std::ranges::count_if(
+      facts.coordinators, [&](const CoordinatorStatus& one) { return one.voter && !is_missing(one) && !one.behind; });
+  const std::string left = concat(available, " of ", voters, " are available, and ",
+                                  raft::majority_of(static_cast<size_t>(voters)), " are needed");
   for (const CoordinatorStatus& one : facts.coordinators) {
+    add_laggard(one, left, found);
     if (!is_missing(one)) continue;
-    const std::string left = concat(voters - missing, " of ", voters, " are available, and ",
-                                    raft::majority_of(static_cast<size_t>(voters)), " are needed");
     if (one.empty_at.host.empty()) {
       found.add(Problem::coordinator_missing,
                 concat("coordinator ", one.name, " at ", one.host, ":", one.port, " does not answer: ", left),

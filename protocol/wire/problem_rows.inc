@@ -83,6 +83,9 @@ PROBLEM(redlock_on_one_cluster, warning,
     "up to two minutes.")
 PROBLEM(coordinator_missing, warning,
     "A voting coordinator does not answer.")
+PROBLEM(coordinator_behind, warning,
+    "A coordinator answers, but does not keep up with the leader's log, or [its disk went "
+    "back](operations/recovery.md#a-host-is-restored-from-a-snapshot). The next failure may stop the cluster.")
 PROBLEM(coordinator_empty, warning,
     "A coordinator runs with an empty directory, so it takes no part until it is added again.")
 PROBLEM(clock_odd, warning,

@@ -39,6 +39,13 @@ TEST_CASE("survey_text: names who runs, and what to start while there is no majo
   CHECK(survey_text({}).empty());
 }
 
+TEST_CASE("survey_text: names a coordinator whose disk went back", "[doubt-until-safe]") {
+  std::vector<SurveyedCoordinator> found = parse_coordinators("c1=h:1,c2=h:2,c3=h:3", {"asked", 1, ""});
+  found[0].state = ReplicaState::follower;
+  found[1].state = ReplicaState::went_back;
+  CHECK(contains(survey_text(found), "The disk of c2 went back"));
+}
+
 TEST_CASE("survey_text: recommends no recovery while a leader may have the cluster", "[any-coordinator]") {
   std::vector<SurveyedCoordinator> found = parse_coordinators("c1=h:1,c2=h:2,c3=h:3", {"asked", 1, ""});
   found[0].state = ReplicaState::waiting;

@@ -16,7 +16,7 @@ void check_state_names(std::string_view released) {
 
 TEST_CASE("state_name: the released names stay, and are read back") {
   check_state_names<coordinator::CoordinatorState>("leader,follower,learner,catching up,leaving,unreachable");
-  check_state_names<coordinator::ReplicaState>("not founded,waiting,learner,removed,follower,leader");
+  check_state_names<coordinator::ReplicaState>("not founded,waiting,learner,removed,follower,leader,went_back");
   check_state_names<NodeState>("joining,up,absent,leaving,gone");
   check_state_names<NodeLogState>("off,starting,counts,behind");
   check_state_names<ReshardState>("idle,moving,paused,waiting");

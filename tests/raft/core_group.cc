@@ -58,6 +58,20 @@ void CoreGroup::add(ServerId id, const HardState& hard_state, EntryLog log) {
   const CoreOptions options{id, kHeartbeatUs, kElectionUs, limits_, commit_notice_us_};
   server.core = std::make_unique<Core>(options, *server.random, server.hard_state, server.log, server.now);
   queues_[id];
+  if (!has_marks_) return;
+  server.random->value -= 2;  // so that each life has another doubt
+  server.core->remember_marks(server.marks);
+  server.core->allow_marks();
+}
+
+void CoreGroup::allow_marks() {
+  has_marks_ = true;
+  for (auto& [id, server] : servers_) server.core->allow_marks();
+}
+
+void CoreGroup::put_back(ServerId id, const Stored& earlier) {
+  static_cast<Stored&>(servers_.at(id)) = earlier;
+  restart(id);
 }
 
 void CoreGroup::restart(ServerId id) {
@@ -89,6 +103,7 @@ Flushed CoreGroup::flush(ServerId id) {
   flushed.messages = core.take_messages();
   server.hard_state = HardState{core.term(), core.vote()};
   server.log = core.log();
+  server.marks.assign(core.guard().marks().begin(), core.guard().marks().end());
   if (ready.snapshot) {
     server.snapshot = ready.snapshot->data;
     applied[id] = split(server.snapshot);

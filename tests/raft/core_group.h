@@ -56,6 +56,16 @@ class CoreGroup {
   void add_blank(ServerId id) { add(id, HardState{}, EntryLog()); }
   // Restarts the server with the state that it had flushed.
   void restart(ServerId id);
+  // What a server has flushed. put_back() restarts it with that.
+  struct Stored {
+    HardState hard_state;
+    EntryLog log;
+    std::string snapshot;  // the applied data at the last snapshot, joined by commas
+    std::vector<Mark> marks;
+  };
+  [[nodiscard]] Stored stored(ServerId id) const { return servers_.at(id); }
+  void put_back(ServerId id, const Stored& earlier);
+  void allow_marks();  // at all servers, also after their restarts
 
   // Move a server's clock: elapse() in steps of a heartbeat, stall() in one step, as after a stall.
   void elapse(ServerId id, Micros us);
@@ -79,18 +89,16 @@ class CoreGroup {
   std::map<ServerId, std::vector<std::string>> applied;  // data of each server's state machine
 
  private:
-  struct Server {
-    HardState hard_state;
-    EntryLog log;
+  struct Server : Stored {
     Micros now = 0;
     std::unique_ptr<ScriptedRandom> random = std::make_unique<ScriptedRandom>();
     std::unique_ptr<Core> core;
-    std::string snapshot;  // the applied data at the last snapshot, joined by commas
   };
   void fill_chunks(ServerId id, std::vector<Message>& messages);
 
   const Limits limits_;
   const Micros commit_notice_us_;
+  bool has_marks_ = false;
   std::map<ServerId, Server> servers_;
   std::map<ServerId, std::deque<Message>> queues_;
 };

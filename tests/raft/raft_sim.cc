@@ -1,7 +1,7 @@
 // raft_sim [--seeds N] [--first S] | [--seed S]: runs simulated Raft groups. A failure prints `seed S`, which is all
 // that is needed to see it again. Exit status: 0 nothing was violated, 1 something was, 2 used wrongly.
 //
-// [send-before-sync]
+// [send-before-sync] [rollback-noticed] [doubt-until-safe]
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -47,7 +47,7 @@ void print(const Statistics& s, uint64_t seeds) {
       "%llu seeds: %llu turns, %llu messages (%llu lost, %llu doubled, %llu late), %llu partitions,\n"
       "  %llu crashes, %llu kills, %llu disk faults, %llu pauses, %llu changes of members, %llu transfers,\n"
       "  %llu leaders cut off at once, %llu stalls of a disk, %llu crashes during a sync,\n"
-      "  %llu appends sent before their sync,\n"
+      "  %llu appends sent before their sync, %llu disks put back,\n"
       "  %llu elections, %llu entries committed, %llu snapshots restored, %llu reads answered, %llu failed\n",
       static_cast<unsigned long long>(seeds), static_cast<unsigned long long>(s.turns),
       static_cast<unsigned long long>(s.messages), static_cast<unsigned long long>(s.lost),
@@ -57,9 +57,10 @@ void print(const Statistics& s, uint64_t seeds) {
       static_cast<unsigned long long>(s.pauses), static_cast<unsigned long long>(s.changes),
       static_cast<unsigned long long>(s.transfers), static_cast<unsigned long long>(s.hunted),
       static_cast<unsigned long long>(s.stalls), static_cast<unsigned long long>(s.syncs_cut_off),
-      static_cast<unsigned long long>(s.sent_before_sync), static_cast<unsigned long long>(s.elections),
-      static_cast<unsigned long long>(s.committed), static_cast<unsigned long long>(s.snapshots_installed),
-      static_cast<unsigned long long>(s.reads_answered), static_cast<unsigned long long>(s.reads_failed));
+      static_cast<unsigned long long>(s.sent_before_sync), static_cast<unsigned long long>(s.rollbacks),
+      static_cast<unsigned long long>(s.elections), static_cast<unsigned long long>(s.committed),
+      static_cast<unsigned long long>(s.snapshots_installed), static_cast<unsigned long long>(s.reads_answered),
+      static_cast<unsigned long long>(s.reads_failed));
 }
 
 }  // namespace

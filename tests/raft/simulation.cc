@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/release.h"
 #include "base/text.h"
 #include "raft/raft.h"
 
@@ -25,7 +26,7 @@ void Statistics::add(const Statistics& other) {
   late += other.late, partitions += other.partitions, crashes += other.crashes, kills += other.kills;
   disk_faults += other.disk_faults, pauses += other.pauses, changes += other.changes, transfers += other.transfers;
   hunted += other.hunted, stalls += other.stalls, syncs_cut_off += other.syncs_cut_off;
-  sent_before_sync += other.sent_before_sync;
+  sent_before_sync += other.sent_before_sync, rollbacks += other.rollbacks;
   snapshots_installed += other.snapshots_installed, elections += other.elections, committed += other.committed;
   reads_answered += other.reads_answered, reads_failed += other.reads_failed;
 }
@@ -70,6 +71,7 @@ void Simulation::draw_plan() {
   options_.reserved_unit_bytes = 1'000 + random_.below(8'000);
   if (random_.percent(50)) plan_.reserves_from = static_cast<Micros>(random_.below(2 * kFaultTime));
   plan_.full_disks = random_.percent(40);
+  plan_.rollbacks = !plan_.changes && random_.percent(60);
 }
 
 void Simulation::add_servers() {
@@ -100,11 +102,28 @@ std::string Simulation::run() {
   repeat(EventKind::fault, plan_.fault_mean_us);
   if (plan_.changes) repeat(EventKind::member_change, 2 * kElection);
   if (plan_.transfers) repeat(EventKind::transfer, 3 * kElection);
+  run_until(static_cast<Micros>(random_.below(kFaultTime)));
+  SimServer& copied = some_server();
+  old_files_ = copied.disk.files();
   run_until(kFaultTime);
+  const FaultPlan plan = plan_;
   if (checker_.ok()) expect_liveness();
+  if (checker_.ok() && plan.rollbacks) play_rollbacks(plan, copied);
   statistics_.elections = checker_.elections();
   statistics_.committed = checker_.committed();
   return checker_.violation();
+}
+
+// A rollback is noticed if the others have heard of a later state of the disk. The calm phase has made sure of that.
+void Simulation::play_rollbacks(const FaultPlan& plan, SimServer& restored) {
+  plan_.reserves_from = 0;
+  run_until(now_ + 5 * kElection);
+  plan_ = plan;
+  plan_.reserves_from = 0;
+  faults_ = true;
+  restored_ = &restored;
+  run_until(now_ + kFaultTime / 2);
+  if (checker_.ok()) expect_liveness();
 }
 
 std::string Simulation::describe() const {
@@ -204,6 +223,7 @@ void Simulation::turn(uint32_t place) {
   SimServer& server = *servers_[place];
   ++statistics_.turns;
   if (now_ >= plan_.reserves_from) server.replica->allow_reserved_log();
+  if (now_ >= plan_.reserves_from && server.replica->founded()) server.replica->allow_marks();
   server.replica->tick(now_);
   for (const Message& message : server.inbox) server.replica->step(message);
   server.inbox.clear();
@@ -290,7 +310,7 @@ void Simulation::send(SimServer& from) {
       ++statistics_.sent_before_sync;
     }
     if (random_.percent(kCodecPercent)) {
-      auto decoded = decode<Message>(encode(message));
+      auto decoded = decode<Message>(encode(message, kWireVersion), kWireVersion);
       if (!decoded || *decoded != message) return checker_.fail(from.id, "a message does not survive its encoding");
     }
     if (faults_ && random_.percent(plan_.loss_percent)) {
@@ -394,7 +414,10 @@ void Simulation::expect_liveness() {
 }
 
 bool Simulation::everybody_applied(const Configuration& configuration, Index index) {
-  const auto applied = [&](ServerId id) { return server_of(id)->up() && server_of(id)->replica->applied() >= index; };
+  const auto applied = [&](ServerId id) {
+    const SimServer& server = *server_of(id);
+    return server.up() && server.replica->applied() >= index && !server.replica->core()->is_in_doubt();
+  };
   return std::all_of(configuration.voters.begin(), configuration.voters.end(), applied) &&
          std::all_of(configuration.learners.begin(), configuration.learners.end(), applied);
 }

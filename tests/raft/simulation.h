@@ -3,7 +3,8 @@
 //
 // A run has two phases. In the first there are faults, and a Checker checks every turn of every server. In the second
 // there are none, and within a bound a leader must be elected, accept a proposal and answer a read.
-// Thread-safety: none.
+// In some seeds both phases are then repeated, and one more fault puts the disk of one server back into the first
+// phase. Thread-safety: none.
 #pragma once
 
 #include <array>
@@ -37,11 +38,12 @@ struct FaultPlan {
   bool crashes = false;      // of the machine: unsynced data is lost or torn
   bool kills = false;        // of the process: written data can still be read
   bool disk_faults = false;  // syncs that fail, power cuts in the middle of a flush
-  Micros reserves_from = 0;  // when the servers may move their logs to reserved space
+  Micros reserves_from = 0;  // when the servers may move their logs to reserved space, and have marks
   bool full_disks = false;
   bool pauses = false;
   bool changes = false;  // of the group's members
   bool transfers = false;
+  bool rollbacks = false;
   uint32_t hunt_percent = 0;  // of new leaders, which are cut off or crash before they have sent a message
   Micros fault_mean_us = 0;   // mean time between two faults
 };
@@ -49,7 +51,7 @@ struct FaultPlan {
 struct Statistics {
   uint64_t turns = 0, messages = 0, lost = 0, duplicated = 0, late = 0, partitions = 0, crashes = 0, kills = 0;
   uint64_t disk_faults = 0, pauses = 0, changes = 0, transfers = 0, hunted = 0, snapshots_installed = 0;
-  uint64_t elections = 0, stalls = 0, syncs_cut_off = 0, sent_before_sync = 0;
+  uint64_t elections = 0, stalls = 0, syncs_cut_off = 0, sent_before_sync = 0, rollbacks = 0;
   uint64_t committed = 0, reads_answered = 0, reads_failed = 0;
   void add(const Statistics& other);
 };
@@ -110,6 +112,8 @@ class Simulation {
   void fill_or_free_disk(SimServer& server);
   void arm_disk_fault(SimServer& server);
   void pause(SimServer& server);
+  void play_rollbacks(const FaultPlan& plan, SimServer& restored);
+  void roll_back();
   void change_members();
   [[nodiscard]] bool edit(Configuration& configuration);
   void stop_faults();
@@ -125,6 +129,8 @@ class Simulation {
   FaultPlan plan_;
   ReplicaOptions options_;
   bool faults_ = true;
+  SimServer* restored_ = nullptr;  // the one whose disk goes back to old_files_; nullptr until that may happen
+  chainring::testing::SimDisk::Files old_files_;
   Micros now_ = 0;
   uint64_t order_ = 0;
   std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;

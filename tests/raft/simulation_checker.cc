@@ -34,6 +34,15 @@ void Checker::fail(ServerId id, const std::string& what) {
   if (ok()) violation_ = concat("server ", id, ": ", what);
 }
 
+void Checker::went_back(ServerId id) {
+  Mirror& mirror = mirrors_[id];
+  mirror.terms.resize(std::min<Index>(mirror.durable, mirror.terms.size()));
+  mirror.forgotten.push_back(std::exchange(mirror.terms, {}));
+  mirror.forgotten_term = std::max(mirror.forgotten_term, mirror.term);
+  mirror.durable = 0;
+  mirror.durable_hard_state = {};
+}
+
 void Checker::started(ServerId id, const Core& core) {
   Mirror& mirror = mirrors_[id];
   const EntryLog& log = core.log();
@@ -46,10 +55,12 @@ void Checker::started(ServerId id, const Core& core) {
   }
   const HardState& before = mirror.durable_hard_state;
   if (core.term() < before.term) return fail(id, "durability: the term was forgotten");
-  if (core.term() == before.term && before.vote != kNobody && core.vote() != before.vote) {
+  // A write that begins or ends the doubt of a rollback may have been in flight.
+  const bool may_differ = !mirror.forgotten.empty() && (core.went_back() || before.vote == kVoteUnknown);
+  if (core.term() == before.term && before.vote != kNobody && core.vote() != before.vote && !may_differ) {
     return fail(id, "durability: the vote was forgotten");
   }
-  forget_unsynced_terms(id, core.term());
+  forget_unsynced_terms(id, std::max(core.term(), mirror.forgotten_term));
   mirror.terms.clear();
   for (Index i = 1; i <= log.base(); ++i) mirror.terms.push_back(term_at(i));
   for (Index i = log.base() + 1; i <= log.last_index(); ++i) {
@@ -103,7 +114,10 @@ void Checker::turned(ServerId id, const Core& core) {
 void Checker::take_hard_state(ServerId id, Mirror& mirror, const Core& core) {
   const HardState& durable = core.stable_hard_state();
   if (core.term() < mirror.term || durable.term < mirror.durable_hard_state.term) return fail(id, "the term went back");
-  if (durable != mirror.durable_hard_state && durable.vote != kNobody) take_vote(id, durable.term, durable.vote);
+  if (mirror.forgotten.empty()) {
+    if (core.went_back()) return fail(id, "says that its disk went back, which it never did");
+    if (durable != mirror.durable_hard_state && durable.vote != kNobody) take_vote(id, durable.term, durable.vote);
+  }
   if (core.term() > mirror.term) mirror.was_leader = false;
   mirror.term = core.term();
   mirror.durable_hard_state = durable;
@@ -210,7 +224,8 @@ void Checker::check_majority_has(ServerId id, const Core& core, Index index) {
   const Term term = committed_[index - 1].term;
   const auto has_on_disk = [&](ServerId voter) {
     const Mirror& mirror = mirrors_[voter];
-    return index <= std::min<Index>(mirror.durable, mirror.terms.size()) && mirror.terms[index - 1] == term;
+    const auto has = [&](const std::vector<Term>& terms) { return index <= terms.size() && terms[index - 1] == term; };
+    return (index <= mirror.durable && has(mirror.terms)) || std::ranges::any_of(mirror.forgotten, has);
   };
   const auto majority_has = [&](const std::vector<ServerId>& voters) {
     return static_cast<size_t>(std::ranges::count_if(voters, has_on_disk)) >= majority_of(voters.size());
@@ -258,7 +273,9 @@ void Checker::check_durable(const Message& m) {
   const Mirror& mirror = mirrors_[m.from];
   const HardState& durable = mirror.durable_hard_state;
   if (m.type == MessageType::pre_vote_reply && !m.refused) return;  // it carries the term that the asker would begin
-  if (m.type == MessageType::vote || (m.type == MessageType::vote_reply && !m.refused)) {
+  const bool is_vote = m.type == MessageType::vote || (m.type == MessageType::vote_reply && !m.refused);
+  // A server whose disk went back may vote again, but only with a vote that does not count toward a majority.
+  if (is_vote && (mirror.forgotten.empty() || m.doubt == 0)) {
     const ServerId candidate = m.type == MessageType::vote ? m.from : m.to;
     if (durable.term <= m.term && durable != HardState{m.term, candidate}) {
       return fail(m.from, concat("a vote for ", candidate, " in term ", m.term, " left before its sync"));

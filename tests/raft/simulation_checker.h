@@ -33,6 +33,9 @@ class Checker {
   void turned(ServerId id, const Core& core);
   // The server is about to crash, perhaps in the middle of a turn.
   void crashing(ServerId id, const Core& core) { turned(id, core); }
+  // The test has put the disk of this server back while it was down. It may forget what was durable, and nothing else
+  // is excused [doubt-until-safe].
+  void went_back(ServerId id);
 
   // These three are to be called after turned(), the last two in the order in which the state machine saw them.
   void sent(const Message& message);
@@ -79,6 +82,9 @@ class Checker {
     bool was_leader = false;
     std::pair<Term, int64_t> note;  // with the term of the leader that set it
     uint64_t turns = 0;
+    // For each time that its disk went back: the durable part of `terms`. A leader may still count these entries.
+    std::vector<std::vector<Term>> forgotten;
+    Term forgotten_term = 0;
   };
 
   void forget_unsynced_terms(ServerId id, Term kept);

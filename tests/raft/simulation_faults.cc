@@ -24,6 +24,7 @@ void Simulation::inject_fault() {
   if (!faults_) return;
   SimServer& server = some_server();
   if (plan_.full_disks && random_.percent(30)) fill_or_free_disk(some_server());
+  if (restored_ != nullptr && random_.percent(20)) roll_back();
   switch (random_.below(7)) {
     case 0:
     case 1:
@@ -106,6 +107,18 @@ void Simulation::interrupt_jobs(SimServer& server) {
   for (SimServer::DiskThread& thread : server.threads) {
     server.disk.cut_power_after(random_.below(kDiskFaultWithin));
     if (random_.percent(60)) thread.jobs.run();
+  }
+}
+
+// A restore takes longer than any message, and ends all connections.
+void Simulation::roll_back() {
+  ++statistics_.rollbacks;
+  if (restored_->up()) crash(*restored_, true);
+  restored_->disk.restore(old_files_);
+  restored_->disk.set_full(false);
+  checker_.went_back(restored_->id);
+  for (Message& message : in_flight_) {
+    if (message.from == restored_->id || message.to == restored_->id) message.to = kNobody;
   }
 }
 

@@ -16,7 +16,7 @@ chainring_compile_together(cluster_world warm_role SOURCES
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
   clients/scripting_client.cc clients/unsharded_client.cc cluster.cc hosts.cc invariants.cc lock_invariants.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
-  faults/outage.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
+  faults/outage.cc faults/restores.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
   greedy/crowd.cc greedy/heap_meter.cc greedy/loads.cc greedy/overload.cc
   power/ledger.cc power/ledger_client.cc power/load_checker.cc power/moving_keys.cc power/power_cuts.cc
   users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
@@ -69,6 +69,12 @@ chainring_test_needs("cluster simulation: upgrade from 3" TARGETS cluster_sim CL
 add_test(NAME "cluster simulation: sick" COMMAND cluster_sim --seeds 24 --sick)
 set_tests_properties("cluster simulation: sick" PROPERTIES COST 30)
 chainring_test_needs("cluster simulation: sick" TARGETS cluster_sim CLOCKLESS)
+foreach(RUN "restore --seeds 8" "restore --logs --router-inside --unsharded --first 9 --seeds 4")
+  separate_arguments(OPTIONS UNIX_COMMAND "--${RUN}")
+  add_test(NAME "cluster simulation: ${RUN}" COMMAND cluster_sim ${OPTIONS})
+  set_tests_properties("cluster simulation: ${RUN}" PROPERTIES COST 10)
+  chainring_test_needs("cluster simulation: ${RUN}" TARGETS cluster_sim CLOCKLESS)
+endforeach()
 # A seed takes seconds, so these stand for all: large packets, a slow zone, a lost zone, and starved machines.
 foreach(SEED 1 5 8 9)
   add_test(NAME "cluster simulation: zones, seed ${SEED}" COMMAND cluster_sim --seed ${SEED} --zones)

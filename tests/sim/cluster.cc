@@ -9,6 +9,7 @@
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/waiting_client.h"
 #include "tests/sim/faults/outage.h"
+#include "tests/sim/faults/restores.h"
 #include "tests/sim/faults/rollouts.h"
 #include "tests/sim/faults/sickness.h"
 #include "tests/sim/faults/upgrades.h"
@@ -123,6 +124,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (plan.scenario == Scenario::rolling) Rollouts::adapt(shape);
   if (plan.scenario == Scenario::upgrade) Upgrades::adapt(shape, random);
   if (plan.scenario == Scenario::sick) Sickness::adapt(shape, random);
+  if (plan.scenario == Scenario::restore) Restores::adapt(shape, random);
   if (plan.scenario == Scenario::zones) Outage::adapt(shape, plan.seed);
   if (plan.scenario == Scenario::greedy) Overload::adapt(shape);
   if (has_greedy_client(plan)) Overload::adapt_to_faults(shape);
@@ -335,6 +337,8 @@ RunReport Cluster::play() {
     Rollouts(*this).run();
   } else if (plan_.scenario == Scenario::sick) {
     Sickness(*this).run();
+  } else if (plan_.scenario == Scenario::restore) {
+    Restores(*this).run();
   } else if (plan_.scenario == Scenario::zones) {
     Outage(*this).run();
   } else if (upgrades) {
@@ -370,7 +374,7 @@ RunReport Cluster::play() {
   // Transactions and queues are not judged after a loss.
   const bool keeps_all = plan_.scenario == Scenario::calm || plan_.scenario == Scenario::restart ||
                          plan_.scenario == Scenario::rolling || plan_.scenario == Scenario::sick ||
-                         plan_.scenario == Scenario::zones || upgrades;
+                         plan_.scenario == Scenario::zones || plan_.scenario == Scenario::restore || upgrades;
   if (keeps_all && !notebook_.lost_slots.empty()) violate("nothing failed, and slots count as lost");
   if (violation_.empty() && !notebook_.complaints.empty()) violate(notebook_.complaints.front());
   if (violation_.empty()) judge_waits(report);

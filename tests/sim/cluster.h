@@ -34,6 +34,7 @@ enum class Scenario {
   rolling,     // the nodes are restarted one by one, within a grace period, while copying is slow (faults/rollouts.h)
   sick,        // one machine is sick for long, and then recovers or dies (faults/sickness.h)
   zones,       // links and zones fail, while nodes have workers and the cache is full (faults/outage.h)
+  restore,     // the disks of one whole machine are put back to an earlier snapshot (faults/restores.h)
   greedy,      // no faults, but more load than the links and the memory can take (greedy/overload.h)
   upgrade,     // processes go back and forth between two releases, and the upgrade is finished (faults/upgrades.h)
 };
@@ -96,6 +97,7 @@ class Cluster {
   friend class Upgrades;     // it directs the restarts in Scenario::upgrade
   friend class Overload;     // it directs the run in Scenario::greedy
   friend class Sickness;     // it directs the faults in Scenario::sick
+  friend class Restores;     // it directs the faults in Scenario::restore
   friend class Outage;       // it directs the faults in Scenario::zones
 
   // Runs until `done()`. It is a violation when that takes longer than `most`.

@@ -7,6 +7,7 @@
 // With --users operators take rights away from users, and give them back.
 // With --rolling the nodes are restarted one by one, and are killed when their grace period ends.
 // With --sick one machine is slow, lossy or stuttering for long, and then recovers or dies.
+// With --restore the disks of one whole machine are put back to an earlier snapshot.
 // With --zones a link or a zone fails, or all machines are starved of CPU.
 // With --greedy nothing fails, and clients ask for more than the links and the memory can take.
 // With --upgrade the processes go back and forth between two releases, and then the upgrade is finished.
@@ -74,6 +75,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
   if (option == "--upgrade") return sim::Scenario::upgrade;
   if (option == "--greedy") return sim::Scenario::greedy;
   if (option == "--sick") return sim::Scenario::sick;
+  if (option == "--restore") return sim::Scenario::restore;
   if (option == "--zones") return sim::Scenario::zones;
   return std::nullopt;
 }
@@ -207,7 +209,7 @@ int main(int argc, char** argv) {
                  "[--router-inside] [--from-disk]\n"
                  "  [--unsharded] [--switches]\n"
                  "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
-                 "   --zones | --power [--episode NAME] [--nodes N]]\n");
+                 "   --restore | --zones | --power [--episode NAME] [--nodes N]]\n");
     return 2;
   }
   Total total;

@@ -45,6 +45,7 @@ class Invariants {
   // To be called when a coordinator starts, and before it is killed.
   void coordinator_started(HostId host);
   void coordinator_killed(HostId host);
+  void disk_went_back(uint64_t disk_id) { raft_.went_back(disk_id); }  // of a coordinator that is down
   void check_all_slots();
   // All coordinators and their disks are lost. Those that start later form another group.
   void group_lost();

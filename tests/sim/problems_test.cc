@@ -360,6 +360,32 @@ TEST_CASE("Advice: a coordinator comes back, with or without its disk", "[advice
   scene.wait([&] { return scene.hosts().group_is_whole(); });
 }
 
+TEST_CASE("Advice: a coordinator whose disk hangs is named, and is not ready", "[advice-works][laggards-named]") {
+  ProblemScene scene;
+  const HostId host = scene.coordinator(false);
+  const auto is_ready = [&] { return scene.world().process(host)->readiness(scene.world().local_now(host)).ok(); };
+  scene.stall_disk(host, 10 * kMicrosPerSecond);
+  scene.type("SET lock:a owner NX");
+  scene.follow(Problem::coordinator_behind, "check its disk", [&] { CHECK_FALSE(is_ready()); });
+  scene.wait(is_ready);
+}
+
+TEST_CASE("Advice: a restored coordinator is named until all others run", "[advice-works][laggards-named]") {
+  ProblemScene scene({.nodes = 3, .coordinators = 5, .routers = 1});
+  scene.world().kill(scene.coordinator(false));
+  const HostId host = scene.coordinator(false);
+  const testing::SimDisk::Files old = scene.hosts().disk_of(host).files();
+  scene.type("SET lock:a owner NX");
+  scene.run_for(200);
+  scene.world().kill(host);
+  scene.hosts().disk_of(host).restore(old);
+  scene.world().start(host);
+  scene.run_for(5000);
+  CHECK(scene.say({"RING", "STATUS"}).find("does not count yet: 3 of 5 are available") != std::string::npos);
+  CHECK_FALSE(scene.world().process(host)->readiness(scene.world().local_now(host)).ok());
+  scene.follow(Problem::coordinator_behind, "start or remove those that do not", [&] { scene.start_all(); });
+}
+
 TEST_CASE("Advice: a clock is corrected, and a slow disk is replaced", "[advice-works]") {
   ProblemScene scene(with_logs());
   const HostId host = scene.coordinator(false);

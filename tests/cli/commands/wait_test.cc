@@ -30,6 +30,14 @@ TEST_CASE("reason_to_wait: what the leader learned before the command began does
   CHECK(reason_to_wait(status_of_settled_ring(100, 100), 0, 100'000).empty());
 }
 
+TEST_CASE("reason_to_wait: waits for a coordinator that is behind", "[laggards-named]") {
+  client::StatusReport status = status_of_settled_ring();
+  auto& problem = status.problems.emplace_back();
+  problem.kind = "coordinator_behind";
+  problem.what = "c2 is behind";
+  CHECK_THAT(reason_to_wait(status, 0, kMicrosPerSecond), Catch::StartsWith("c2 is behind"));
+}
+
 TEST_CASE("reason_to_wait: names what is left to do", "[wait-not-early]") {
   client::StatusReport status = status_of_settled_ring();
   const auto reason = [&](int nodes = 0) { return reason_to_wait(status, nodes, kMicrosPerSecond); };
