@@ -94,7 +94,7 @@ class RestoredHost(Hosts):
         self.change_the_map(restored)
         self.kill(behind)
         self.change_data(leader)
-        self.stop(leader)
+        self.kill(leader)
         self.put_back(restored)
         self.start(restored, behind)
         self.await_log(restored, "went back to an earlier state")
