@@ -166,7 +166,10 @@ TEST_CASE("Rollback: the doubt lasts until the log is back", "[doubt-until-safe]
     group.elapse(1, kHeartbeatUs);
     group.flush(1);
     REQUIRE(group[1].read(round).ok());
-    group.settle([](const Message& m) { return m.to != 2 || m.entries.empty(); });
+    group.settle([](const Message& m) {
+      if (m.to == 2) CHECK(m.doubt == 0);  // the leader does not end it
+      return m.to != 2 || m.entries.empty();
+    });
   }
   CHECK(group[2].went_back());
 }

@@ -275,7 +275,7 @@ void Hosts::add_coordinators(const Shape& shape) {
     testing::SimDisk* const disk = disks_.emplace_back(std::make_unique<testing::SimDisk>()).get();
     Settings own = settings(kCoordinatorRole, name, port);
     must(own.set(Setting::initial_nodes, concat(shape.founders)));
-    must(own.set(Setting::snapshot_entries, "100"));
+    if (shape.snapshots_often) must(own.set(Setting::snapshot_entries, "100"));
     must(own.set(Setting::repair_after_ms, concat(shape.repair_after)));
     if (shape.begins_unsharded) must(own.set(Setting::sharding, "no"));
     if (shape.empty_on_loss) must(own.set(Setting::on_loss, "empty"));

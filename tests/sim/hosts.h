@@ -72,6 +72,7 @@ struct Shape {
   bool logs = false;             // nodes write append-only logs; REQUIRES: saves
   bool router_disks = false;     // routers have disks even without `saves`
   bool empty_on_loss = false;
+  bool snapshots_often = true;   // coordinators do; otherwise as seldom as by default
   Millis lease = 0;              // 0: the default
   bool has_peer_secret = false;  // without one, there can be no users
   int64_t stop_within = 0;       // seconds

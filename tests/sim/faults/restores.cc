@@ -28,6 +28,7 @@ void Restores::adapt(Shape& shape, Random& random) {
   shape.nodes_per_host = 1;
   shape.coordinators = shape.founders = shape.nodes = random.percent(25) ? 5 : 3;
   shape.saves = true;
+  shape.snapshots_often = random.percent(25);  // a snapshot from the leader would hide that entries do not arrive
   shape.evicts = shape.slow_commands = shape.eager_clients = false;
   shape.long_per_mille = 0;
   shape.repair_after = Shape().repair_after;
