@@ -97,6 +97,9 @@ class Replica {
   // the directory afterwards.
   void allow_reserved_log();
   [[nodiscard]] DiskSpace disk_space() const;
+  // From now on the server sends and stores marks, and has doubts [rollback-noticed]. REQUIRES: founded(), and the
+  // messages are encoded in wire version 36 or later.
+  void allow_marks();
 
   // A snapshot is due when the applied entries have so many bytes, or kLogBytesMax if that is less [state-fits].
   void limit_log(uint64_t bytes);
