@@ -4,7 +4,6 @@
 
 #include "base/ids.h"
 #include "base/quantity.h"
-#include "base/release.h"
 #include "base/text.h"
 
 namespace chainring::coordinator {

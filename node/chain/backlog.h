@@ -17,7 +17,6 @@
 #include <map>
 #include <set>
 
-#include "base/release.h"
 #include "node/chain/record_stretch.h"
 #include "node/chain/slot_state.h"
 #include "ring/table.h"

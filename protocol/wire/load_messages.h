@@ -11,7 +11,6 @@
 
 #include <array>
 #include "base/ids.h"
-#include "base/release.h"
 #include "base/time.h"
 
 namespace chainring::protocol {

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "base/release.h"
 #include "base/time.h"
 #include "protocol/wire/log_messages.h"
 

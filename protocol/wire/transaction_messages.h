@@ -165,8 +165,8 @@ struct Vote {
 };
 
 // From home, which alone ends a lock that is a record [durable-vote]. It also ends all that the process keeps of the
-// attempt in memory. A node gets a CutNumber after a commit, unless the number is 0. The
-// transaction belongs to the backups with a higher cut [backup-decided].
+// attempt in memory. A node gets a CutNumber after a commit, unless the number is 0. The transaction belongs to the
+// backups with a higher cut [backup-decided].
 struct Outcome {
   TransactionId id;
   std::vector<Slot> slots;
