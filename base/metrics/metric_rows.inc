@@ -59,7 +59,7 @@ METRIC(commands, "chainring_commands_total", counter, kRoles, .labels = "command
 METRIC(commands_refused, "chainring_commands_refused_total", counter, kRoles, .labels = "command",
     .doc = "Client commands that were rejected before execution, by command.")
 METRIC(error_replies, "chainring_error_replies_total", counter, kRoles, .labels = "code",
-    .doc = "Error replies to clients, by their first word.")
+    .doc = "Error replies to clients, by their code. The codes that scripts make up count as others.")
 METRIC(command_duration, "chainring_command_duration_seconds", histogram, kRoles,
     .doc = "Time from reading a request to queuing its reply.")
 METRIC(duration_by_command, "chainring_duration_by_command_seconds", histogram, kRoles, .labels = "command",

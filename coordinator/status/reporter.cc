@@ -195,6 +195,7 @@ void Reporter::add_credentials(StatusFacts& facts) const {
 StatusReport Reporter::report_after_login(Millis lock_time) const {
   StatusFacts facts = status_facts(lock_time);
   if (facts.failed_backup) facts.failed_backup->cause = printable(peers_.backups().ended.failure);
+  facts.shows_rules = true;
   facts.has_weak_secret = peer::has_weak_secret(env_.settings, state_.user_list().lines);
   for (const auto& [conn, peer] : peers_.all()) {
     // A process may have another requirepass than the leader.

@@ -57,7 +57,8 @@ std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const
   }
   std::vector<StatusReport::Suggestion> suggestions;
   bool has_unnamed = false;  // further ones would repeat its advice
-  for (const protocol::RuleCandidate& candidate : protocol::choose_rules(reports)) {
+  for (protocol::RuleCandidate candidate : protocol::choose_rules(reports)) {
+    if (!facts.shows_rules) candidate.rule.clear();  // [page-is-public]
     if (candidate.is_too_large || (candidate.rule.empty() && std::exchange(has_unnamed, true))) continue;
     suggestions.push_back(suggestion_for(candidate));
   }

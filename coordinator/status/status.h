@@ -62,6 +62,7 @@ struct StatusFacts {
   std::set<std::string> with_refused_renewal;         // names of processes
   std::map<std::string, TlsState::Marks> router_tls;  // by name
   bool has_weak_secret = false;                       // never set for HTTP, which has no login [page-is-public]
+  bool shows_rules = false;                           // the same, because a suggested rule begins like some keys
   std::set<std::string> with_newer_map;               // names of nodes that are refused [newer-map-refused]
   StatusReport::Locks locks;                          // without protected_keys, which comes from `loads`
   struct LastingPins {

@@ -1,6 +1,7 @@
 #include "session/client/statistics.h"
 
 #include <algorithm>
+#include <array>
 #include <numeric>
 
 #include "protocol/reply_errors.h"
@@ -10,6 +11,14 @@ namespace {
 
 constexpr Micros kSampleInterval = 100 * kMicrosPerMilli;
 constexpr size_t kErrorCodeBytesMax = 32;
+// The codes of our own errors. Scripts and DEBUG ERROR can make any other word a code, even a key [page-is-public].
+constexpr auto kOwnErrorCodes = std::to_array<std::string_view>(
+    {"BUSY",      "BUSYGROUP",   "BUSYKEY",    "CLUSTERDOWN", "CROSSSLOT", "DENIED",    "ERR",
+     "EXECABORT", "FENCED",      "INVALIDOBJ", "LOADING",     "MISCONF",   "MOVED",     "NOAUTH",
+     "NOGROUP",   "NOPERM",      "NOPROTO",    "NOQUORUM",    "NOSCRIPT",  "NOTBUSY",   "NOTLEADER",
+     "OOM",       "QUARANTINED", "TIMEOUT",    "TRYAGAIN",    "UNBLOCKED", "WRONGPASS", "WRONGTYPE"});
+
+bool is_own_error_code(std::string_view code) { return std::ranges::count(kOwnErrorCodes, code) > 0; }
 
 void by_command(Metric metric, const std::array<uint64_t, protocol::kCommandCount>& counts, MetricsWriter& out) {
   for (const protocol::CommandSpec& command : protocol::command_table()) {
@@ -99,7 +108,7 @@ void Counters::count_in_script(const protocol::ScriptRan::Failure& failure) {
 void Counters::count_code(std::string_view code, uint64_t times) {
   if (const auto known = errors_.find(code); known != errors_.end()) {
     known->second += times;
-  } else if (errors_.size() < kErrorCodesMax) {
+  } else if (errors_.size() < kErrorCodesMax || is_own_error_code(code)) {
     errors_.emplace(code, times);
   }
 }
@@ -145,7 +154,13 @@ void Counters::write_metrics(MetricsWriter& out) const {
   out.value(Metric::client_output, net_output_bytes);
   by_command(Metric::commands, calls, out);
   by_command(Metric::commands_refused, rejected, out);
-  for (const auto& [code, count] : errors()) out.value(Metric::error_replies, count, {code});
+  uint64_t other_errors = error_replies;
+  for (const auto& [code, count] : errors()) {
+    if (!is_own_error_code(code)) continue;
+    out.value(Metric::error_replies, count, {code});
+    other_errors -= count;
+  }
+  if (other_errors > 0) out.value(Metric::error_replies, other_errors, {"others"});
   out.histogram(Metric::command_duration, durations);
   for (const protocol::CommandSpec& command : protocol::command_table()) {
     const LatencyHistogram* const own = durations_of(command.id);

@@ -67,7 +67,7 @@ class Page(unittest.TestCase):
                 page.expect("#facts", "reads take")
                 page.expect("#hot", "of work/s")
                 wait_for("all figures", lambda: "–" not in page.text("#charts"))
-                self.assertNotIn(b"private", fetch(url_of(cluster) + "status.json"))
+                self.assertNotIn(b"shop", fetch(url_of(cluster) + "status.json"))
 
             os.kill(cluster.pid("n2"), signal.SIGKILL)
             self.told("#problems", "n2 does not answer. Next: start it again")
@@ -123,7 +123,7 @@ class Page(unittest.TestCase):
         with Cluster("--lease-ms", 2000, "--nodes", 4) as cluster, cluster.client() as client:
             client.pipeline([("EVAL", "return 1", 2, f"shop:private{i}:a", f"shop:private{i}:b") for i in range(1100)])
             self.page.open(url_of(cluster))
-            self.told("#problems", "chainring rules add 'shop:(*):**'", 30)
+            self.told("#problems", "run chainring top, which shows the keys", 30)
             self.assertIn("All keys are served, with 3 copies", self.page.text("#verdict"))
             self.assertNotIn(b"private", fetch(url_of(cluster) + "status.json"))
 

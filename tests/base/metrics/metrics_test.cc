@@ -41,7 +41,8 @@ TEST_CASE("MetricsWriter: one header for all samples of a metric, labels escaped
   out.seconds(Metric::uptime, 1'000'001);
   out.seconds(Metric::coordinator_clock_ahead, -5);
   CHECK(out.text() ==
-        "# HELP chainring_error_replies_total Error replies to clients, by their first word.\n"
+        "# HELP chainring_error_replies_total Error replies to clients, by their code. The codes that scripts "
+        "make up count as others.\n"
         "# TYPE chainring_error_replies_total counter\n"
         "chainring_error_replies_total{code=\"ERR\"} 3\n"
         "chainring_error_replies_total{code=\"a\\\"b\\\\c\\nd\"} 1\n"

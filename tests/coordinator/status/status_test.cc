@@ -311,7 +311,9 @@ TEST_CASE("status_report: it suggests rules by the time that is lost at all node
   f.facts.upgrade.emplace().wire_version = kGroupsVersion;  // which cannot do without sharding
   CHECK(status_report(f.ring, f.facts).suggestions.empty());
   f.facts.loads[2].rule_candidates = {{"", false, 100, 2'000'000, 3, 3}, {"shop:(*):**", true, 40, 40'000, 1, 1}};
+  CHECK_FALSE(mentions(json_of(status_report(f.ring, f.facts)), "shop"));  // [page-is-public]
 
+  f.facts.shows_rules = true;
   const StatusReport report = status_report(f.ring, f.facts);
   REQUIRE(report.suggestions.size() == 2);
   CHECK(mentions(report.suggestions[0].next, "run chainring top"));

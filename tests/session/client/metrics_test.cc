@@ -41,6 +41,18 @@ TEST_CASE("Clients.metrics: connections, commands by name, errors by code, bytes
   CHECK(text.find("command=\"get\"} 0") == std::string::npos);
 }
 
+TEST_CASE("Clients.metrics: codes that clients make up are counted together", "[page-is-public]") {
+  Rig rig;
+  const ConnId conn = rig.connect();
+  for (int i = 0; i < 200; ++i) rig.send(conn, request({"DEBUG", "ERROR", concat("SECRET", i, " has expired")}));
+  rig.ask(conn, "HELLO 9");
+  const std::string text = metrics(rig);
+  CHECK(text.find("SECRET") == std::string::npos);
+  CHECK(has_line(text, "chainring_error_replies_total{code=\"others\"} 200"));
+  CHECK(has_line(text, "chainring_error_replies_total{code=\"NOPROTO\"} 1"));
+  CHECK(rig.ask(conn, "INFO errorstats").find("errorstat_SECRET7:count=1") != std::string::npos);
+}
+
 TEST_CASE("Clients.metrics: the longest turn stays when shorter ones follow") {
   Rig rig;
   for (const Micros worked : {123'456, 10}) {
