@@ -227,6 +227,8 @@ void Room::close_stalled() {
       culprits.push_back(client);
   }
   spare_paused_senders(culprits);
+  const auto has_no_evict = [](const Client* one) { return one->options.no_evict; };
+  if (!std::ranges::all_of(culprits, has_no_evict)) std::erase_if(culprits, has_no_evict);
   std::ranges::sort(culprits, std::greater(), [this](const Client* one) {
     return std::pair(std::max(bytes_of(*one), connections_.unread_bytes(*one)), one->id);
   });

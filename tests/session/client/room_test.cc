@@ -270,6 +270,26 @@ TEST_CASE_METHOD(RoomRig, "Room: a client is closed only if it stalls while othe
   CHECK(transport.take_output(second).size() > 3'000'000);
 }
 
+TEST_CASE_METHOD(RoomRig, "Room: a stalled client with NO-EVICT stays if closing others makes room",
+                 "[only-stalled-closed]") {
+  const bool has_no_evict = GENERATE(true, false);
+  const auto begin_request = [this](ConnId conn, size_t bytes) {
+    const std::string set = request({"SET", "k", std::string(bytes, 'v')});
+    std::string_view rest = set;
+    feed(conn, rest, 100'000);
+  };
+  const ConnId chosen = connect(), other = connect();
+  if (has_no_evict) REQUIRE(ask(chosen, "CLIENT NO-EVICT on") == "+OK\r\n");
+  begin_request(chosen, 1'200'000);
+  begin_request(other, 3'000'000);
+  pass(kMicrosPerMilli);
+  begin_request(connect(), 3'000'000);
+  REQUIRE(clients.waiting_for_room() == 1);
+  pass(2 * kMicrosPerSecond);
+  CHECK_FALSE(open(other));
+  CHECK(open(chosen) == has_no_evict);
+}
+
 TEST_CASE_METHOD(RoomRig, "Room: a sender that pauses with little of the budget gets more time",
                  "[only-stalled-closed]") {
   const std::string small = request({"SET", "k", std::string(500'000, 'v')});
