@@ -4,6 +4,7 @@
 
 #include <cmath>
 #include "base/check.h"
+#include "base/release.h"
 #include "base/text.h"
 #include "engine/absent_keys.h"
 #include "engine/change/apply.h"
@@ -115,8 +116,44 @@ Entry* Call::find_as_stored(const Key& key) {
 [[gnu::flatten]] Entry* Call::find(const Key& key) {
   observe_write(key);
   Entry* const entry = find_as_stored(key);
-  if (entry != nullptr && entry->has_compressed_elements()) store.reshaper().expand_elements(key, *entry);
+  if (entry == nullptr) return nullptr;
+  if (entry->has_compressed_elements()) store.reshaper().expand_elements(key, *entry);
+  if (!store.uses().was_used_this_second(*entry)) remember_lookup(key);
   return entry;
+}
+
+[[gnu::noinline]] void Call::remember_lookup(const Key& key) {
+  if (context.no_touch || (looked_up && looked_up->hash == key.hash && looked_up->db == key.db)) return;
+  if (looked_up) note_lookup();
+  looked_up = {key.hash, key.slot, key.db};
+}
+
+// As in Redis, a command uses a key even if it changes only the deadline, or nothing.
+[[gnu::noinline]] void Call::note_lookup() {
+  const KeyPlace key = *std::exchange(looked_up, std::nullopt);
+  const Entry* const found = store.find_by_hash(key);
+  if (found == nullptr || store.uses().idle_seconds(*found) == 0) return;
+  store.note_read(*store.find({found->key(), key.hash, key.slot, key.db}), key, context.at_head);
+}
+
+// The store has marked the key, but no op tells the other members.
+[[gnu::noinline]] void Call::note_vain_change(const Key& key, uint64_t usage_before) {
+  Entry& entry = *store.find(key);
+  entry.set_usage(usage_before);
+  if (!context.no_touch) note_read(entry, key);
+}
+
+bool Call::await_reads(Slot slot) {
+  OtherReaders* const others = store.uses().other_readers();
+  if (others == nullptr) return true;
+  others->ask(slot);
+  if (context.pacer != nullptr && !others->have_answered(slot)) {
+    Undo* const undo = store.recording();
+    store.record(nullptr);
+    context.pacer->await([&] { return others->have_answered(slot); });
+    store.record(undo);
+  }
+  return !others->may_have_read(slot);
 }
 
 [[gnu::flatten]] Entry* Call::find_to_read(const Key& key, Use use) {
@@ -130,7 +167,7 @@ Entry* Call::find_as_stored(const Key& key) {
     if (context.found_absent != nullptr) context.found_absent->add(key.db, key.hash);
   } else if (use == Use::touch) {
     if (entry->has_compressed_elements()) store.reshaper().expand_elements(key, *entry);
-    store.note_access(entry, key.db);
+    if (!context.no_touch) note_read(*entry, key);
   }
   return entry;
 }
@@ -225,7 +262,14 @@ void Call::protect_if_found_absent(const Key& key) {
   if (context.found_absent->take(key.db, key.hash)) protect(key);
 }
 
+void Call::set_usage(const Key& key, uint64_t usage) {
+  looked_up.reset();
+  store.find(key)->set_usage(usage);
+  if (version().current() >= kGrowthVersion) add_op(key, OpCode::used, encode(usage));
+}
+
 [[gnu::noinline]] void Call::remove(const Key& key) {
+  if (looked_up && looked_up->hash == key.hash && looked_up->db == key.db) looked_up.reset();
   store.remove(key);
   ops.add(key.slot, {OpCode::drop, key.db, key.text, {}});
 }
@@ -264,9 +308,11 @@ void Call::change(const Key& key, OpCode code, std::string_view payload) {
 
 uint64_t Call::change_elements(const Key& key, const Entry& entry, OpCode code, std::string_view payload) {
   const uint64_t before = entry.elements();
+  const uint64_t usage = entry.usage();
   const bool in_parts = context.pacer != nullptr && payload.size() > kUncutBytesMax;
   in_parts ? change_in_parts(key, code, payload, &entry) : change_store(key, code, payload);
   const uint64_t after = entry.elements();
+  if (after == before) note_vain_change(key, usage);
   if (after != before && !in_parts) add_op(key, code, payload);
   return after > before ? after - before : before - after;
 }

@@ -44,6 +44,8 @@ struct Call {
   size_t unpaced = 0;                       // elements that step() has counted since the last pace
   // The hash of args[1], if it is known. The commands that this one calls share its context, but not this.
   std::optional<uint64_t> first_hash = {};
+  // A key that find() has met for the first time in this second. Unless it gets changed, finish() marks it as read.
+  std::optional<KeyPlace> looked_up = {};
   // For the UsageObserver.
   bool writes_followed_key = false;
   uint32_t sample_weight = 0;  // see UsageObserver::draw_command()
@@ -70,6 +72,13 @@ struct Call {
   // `leave`: it does not, and compressed elements stay so (engine/compression/compressed_value.h).
   enum class Use { touch, leave };
   [[nodiscard]] Entry* find_to_read(const Key& key, Use use = Use::touch);
+  // Marks a key as read. find_to_read() does that by itself, unless the client has CLIENT NO-TOUCH.
+  void note_read(Entry& entry, const Key& key) {
+    store.note_read(entry, {key.hash, key.slot, key.db}, context.at_head);
+  }
+  // Waits until this member knows of the reads that others have answered in the slot [idle-time]. It may give way as
+  // pace() does. Returns false if any key of the slot may have been read just now.
+  bool await_reads(Slot slot);
 
   // Writes WRONGTYPE and returns false when there is an entry and it has another type.
   [[nodiscard]] bool is_type_or_absent(const Entry* entry, ValueType type);
@@ -82,12 +91,13 @@ struct Call {
   void put(const Key& key, ValueType type, Value value, Millis deadline);
   // An empty value without a deadline, to add elements to. REQUIRES: the key is absent.
   void create(const Key& key, ValueType type);
-  void set_deadline(const Key& key, Millis deadline);             // kNoDeadline: PERSIST. REQUIRES: the key is there.
-  void protect(const Key& key);                                   // if it is there [protected-keys]
-  void remove(const Key& key);                                    // REQUIRES: the key is there.
-  void rename(const Key& from, const Key& to);                    // KeyStore::rename
-  void copy(const Key& from, const Key& to);                      // replaces
-  void flush(Slot slot, bool all_databases);                      // an op only when something was there
+  void set_deadline(const Key& key, Millis deadline);  // kNoDeadline: PERSIST. REQUIRES: the key is there.
+  void protect(const Key& key);                        // if it is there [protected-keys]
+  void set_usage(const Key& key, uint64_t usage);      // Entry::usage(), on all copies. REQUIRES: the key is there.
+  void remove(const Key& key);                         // REQUIRES: the key is there.
+  void rename(const Key& from, const Key& to);         // KeyStore::rename
+  void copy(const Key& from, const Key& to);           // replaces
+  void flush(Slot slot, bool all_databases);           // an op only when something was there
   void swap_databases(Slot slot, uint8_t first, uint8_t second);  // the same. REQUIRES: they are different.
 
   // Changes of elements. REQUIRES: the key is there, with a value of the op's type.
@@ -138,6 +148,7 @@ struct Call {
   // Ends a command that may be one of many, in a script or a transaction: what it has counted is not lost.
   void finish() {
     constexpr size_t kFewElements = 16;  // whoever runs the commands counts about so many for each
+    if (looked_up) note_lookup();
     if (writes_followed_key) store.observation().observer->after_writes();
     if (context.pacer != nullptr) unpaced > kFewElements ? pace(std::exchange(unpaced, 0)) : keep_room();
   }
@@ -152,6 +163,9 @@ struct Call {
     if (store.observation().follows(key.hash)) observe_followed_write(key);
   }
   [[gnu::noinline]] void observe_followed_write(const Key& key);
+  void note_lookup();
+  void remember_lookup(const Key& key);
+  void note_vain_change(const Key& key, uint64_t usage_before);
   void observe_flush(unsigned databases);
   void give_way(size_t elements);
   void keep_room();  // for the reply and the ops

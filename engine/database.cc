@@ -119,7 +119,8 @@ void Database::execute(const protocol::CommandSpec& command, std::span<const std
   scratch.clear();
   Call call{command, args, context, reply, state_->store, state_->statistics, ops, scratch, state_->scripts};
   call.first_hash = context.key_hash;
-  if (context.events != 0 || state_->store.observation().samples) return run_observed(call, handler);
+  if (context.events != 0 || context.no_touch || state_->store.observation().samples)
+    return run_observed(call, handler);
   handler(call);
   call.finish();
 }

@@ -83,7 +83,8 @@ struct ExecContext {
   const char* lent = nullptr;
   // Not owned; of EVAL, FCALL and the like. nullptr: nothing is loaded, and every key may be used.
   ScriptHost* scripts = nullptr;
-  bool at_head = true;  // false: another member answers a read
+  bool at_head = true;    // false: another member answers a read
+  bool no_touch = false;  // only TOUCH and new keys count as uses [no-touch]
   // Of a script's strings and tables: room for some values of kStringBytesMax, which a script copies to change them.
   size_t script_bytes_max = size_t{2} << 30;
   // Not owned, may be null. Keys with these names are in kGuestDatabase, whatever `db` is. No op and no step of an undo
@@ -229,7 +230,8 @@ class Database {
   // changes can be undone are held.
   size_t repack(Slot slot, CopyCursor& cursor, size_t keys_max, Allocator& allocator, const HeldKeys& held = {});
 
-  // These keys were read at another member [read-hints]. Keys that are gone are ignored, and so is KeyPlace::db.
+  // These keys were read at another member, before kGrowthVersion [read-hints].
+  // Keys that are gone are ignored, and so is KeyPlace::db.
   void note_uses(std::span<const KeyPlace> keys);
   // Marks one key as used, like a command that reads it. REQUIRES: the key is there.
   void note_use(Slot slot, std::string_view key, uint8_t db);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 
 namespace chainring::engine {
 
@@ -20,6 +21,8 @@ class Pacer {
   // far the command has only dropped keys that had expired. Changes that are large because the arguments are, are not
   // announced.
   virtual void expect_large_change() {}
+  // Suspends the caller until the condition holds, if this pacer can wait. Throws like pace().
+  virtual void await(const std::function<bool()>& /*condition*/) {}
 };
 
 }  // namespace chainring::engine

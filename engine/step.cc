@@ -90,11 +90,27 @@ struct TravellingKey {
     return is_compressed ? kCompressedTextMax : plain_piece_bytes;
   }
 
+  // A command uses the value in another slot.
+  void note_read() const {
+    KeyStore& store = database.store();
+    const Key key = store.key_in(slot, name, db);
+    store.note_read(*store.find(key), {key.hash, slot, db}, true);
+  }
+
+  // The op that gives the key its present mark back after a change [no-touch]; empty if it needs none.
+  [[nodiscard]] std::string op_for_usage() const {
+    const KeyStore& store = database.store();
+    const Entry* const entry =
+        context.no_touch && db < kDatabaseCount ? store.find(store.key_in(slot, name, db)) : nullptr;
+    return entry == nullptr ? std::string() : encode(Op{OpCode::used, db, name, encode(entry->usage())});
+  }
+
   [[nodiscard]] Status read(std::string_view position, std::string& reply) const {
     std::string ops, next;
     if (look().exists) {
       CopyCursor::Part part{!position.empty(), {}};
       if (part.begun) ByteReader{position}(part.place.at, part.place.minor);
+      if (!part.begun && !context.carries_usage && !context.no_touch) note_read();
       std::string piece;
       LongOps long_ops;
       database.copy_piece(slot, name, db, part, piece_bytes(), piece, long_ops);
@@ -114,6 +130,7 @@ struct TravellingKey {
   [[nodiscard]] Status write(std::string_view piece, Ops& ops) const {
     std::optional<std::string> own = ops_for_key(piece, db, name, context.pacer, -context.wall_ahead);
     if (piece.empty() && look().exists) append_op(*own, {OpCode::drop, db, name, {}});
+    if (own && !piece.empty()) own->append(op_for_usage());
     const auto shareable = own ? offer(*std::move(own)) : nullptr;
     if (!shareable || !database.apply(slot, *shareable).ok()) {
       return {ErrorCode::corrupt, std::string(kMalformedValue)};

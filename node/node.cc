@@ -64,7 +64,8 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   store_.chains().note_time(now.mono);
   if (!now.is_repeated) store_.statistics.begin_turn(now.worked);
   if (store_.memory.evicts()) store_.memory.set_may_evict(may_change_values());
-  if (store_.memory.evicts() && store_.database() != nullptr) store_.database()->note_time(view_.key_time());
+  store_.note_key_time(view_.key_time());
+  store_.read_hints.begin_turn(now.mono);
   ++view_.turn;
   if (append_log_.needs_marks() && view_.cut.tick(view_.key_time(), now.mono)) spread_cut();
   sessions_.begin_turn(now);
@@ -188,6 +189,10 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
     if (!taken.ok()) log_.warning(concat("from node ", peer.id, ": ", taken.message()));
     return;
   }
+  if (frame.type == FrameType::keys_read) {
+    agenda_.wake(kEviction);
+    return store_.read_hints.on_frame(from, frame);
+  }
   if (Eviction::handles(frame.type)) {
     agenda_.wake(kEviction);
     return store_.eviction.on_frame(from, frame, view_.now.mono);
@@ -265,6 +270,7 @@ void Node::on_coordinator_frame(const protocol::Frame& frame) {
   switch (frame.type) {
     case protocol::FrameType::grant:
       coordinator_.on_grant(frame);
+      store_.note_key_time(view_.key_time());
       return sessions_.users().rely_until(view_.now.mono + view_.lease.left(view_.now.mono));
     case protocol::FrameType::users:
       return apply_users(frame);
@@ -393,7 +399,6 @@ void Node::expire() {
   expire_at_ = next_beat(view_.now.mono, kExpireInterval);
   store_.chains().senders().drop_silent(kSlotsSweptAtOnce);
   if (!view_.serving() || !view_.table.has_ranges()) return;
-  store_.database()->note_time(view_.key_time());
   if (view_.now.mono < view_.paused_until) return;  // as in Redis [still-export]
   if (store_.database()->earliest_deadline() > store_.expiry_stop.limit(view_.key_time())) return;
   const std::vector<protocol::SlotRange> headed = store_.chains().headed(view_.table.headed_by(view_.self));
@@ -422,6 +427,7 @@ bool Node::may_change_values() const {
 }
 
 void Node::evict() {
+  store_.read_hints.work();
   const bool may_change = may_change_values();
   store_.memory.set_may_evict(may_change);
   if (!view_.table.has_ranges()) return;

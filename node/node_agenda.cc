@@ -55,7 +55,8 @@ void Node::add_background_parts() {
   using enum Agenda::Wakes;
   agenda_.add(kExpiry, {"expiry", all, [this] { expire(); }, [this] { return next_expiry(); }});
   const auto eviction_due = [this] {
-    return view_.table.has_ranges() ? store_.eviction.next_work(view_.now.mono) : kNever;
+    return std::min(store_.read_hints.next_work(),
+                    view_.table.has_ranges() ? store_.eviction.next_work(view_.now.mono) : kNever);
   };
   agenda_.add(kEviction, {"eviction", itself, [this] { evict(); }, eviction_due});
 
@@ -129,6 +130,7 @@ void Node::wake_parts_with_work() {
   if (channels_.has_work()) agenda_.wake(kChannels);
   agenda_.wake_by(kWaiters, std::min(direct_clients_.next_tick(), store_.blocking.waiters().next_call()));
   agenda_.wake_by(kExpiry, expire_at_);
+  if (store_.read_hints.take_news()) agenda_.wake_by(kEviction, store_.read_hints.next_work());
   if (const Micros due = receipts_.next_tick(); due != kNever) agenda_.wake_by(kMemory, due);
   if (append_log_.is_in_use()) {
     agenda_.wake(kLogCopy);

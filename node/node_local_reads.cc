@@ -22,10 +22,12 @@ Node::Outcome Node::read(const session::LocalRead& read, std::string& out) {
   return outcome;
 }
 
-// A read can learn of a commit or ask for one, publish a key miss, and leave a hint for eviction [always-woken].
+// A read can learn of a commit or ask for one, publish a key miss, and leave a hint for other members [always-woken].
 void Node::end_reads() {
   router_requests_.joint_reader().end_reads();
-  if (store_.chains().has_messages()) member_links_.send_messages();
+  const bool is_hurried = store_.read_hints.is_hurried();
+  if (is_hurried) store_.read_hints.work();
+  if (is_hurried || store_.chains().has_messages()) member_links_.send_messages();
   wake_parts_with_work();
   agenda_.wake_by(kAcks, store_.chains().next_message_at());
   agenda_.end_turn();

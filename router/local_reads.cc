@@ -53,6 +53,7 @@ bool LocalReads::is_worth_waiting(session::ClientId client, Slot slot) {
 // a call cannot [work-needs-room].
 bool LocalReads::admits(const auto& request, size_t bytes) {
   if (request.names_client || bytes > protocol::kJointReadBytesMax || !dispatcher_.allows_bypass()) return false;
+  if (dispatcher_.has_no_touch(request.ticket.client)) return false;
   if (!request.alone && dispatcher_.joint_reads().has_reads(request.ticket.client)) return false;  // [local-order]
   return !clients_.room().is_flooded() && !clients_.room().is_half_full() && is_open();
 }

@@ -8,6 +8,7 @@
 #include "protocol/error_kind.h"
 #include "ring/table_change.h"
 #include "router/receipt.h"
+#include "session/client/connections.h"
 #include "session/client/latency_events.h"
 #include "session/pubsub/tracking.h"
 #include "session/sender/joint_reads.h"
@@ -56,6 +57,7 @@ Status Router::start(Now now) {
   if (!port.ok()) return port.status();
   port_ = *port;
   clients_.set_port(port_);
+  dispatcher_.follow_no_touch(clients_.connections().no_touch());
   if (Status listens = sentinel_port_.listen(); !listens.ok()) return listens;
   sentinel_.start(settings_.announced_port(port_), sentinel_port_.clients());
   requests_.exports().start(leader_, now);

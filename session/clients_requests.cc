@@ -233,7 +233,9 @@ Clients::Outcome Clients::serve(Client& client) {
 // WAIT counts the members that the earlier writes have reached. A login must not change the user of earlier requests,
 // which may be judged again.
 bool Clients::follows_earlier_requests(const Client& client, const CommandSpec& command) const {
-  if (command.id == CommandId::wait) return !client.transaction.open();
+  if (command.has(protocol::kPlain)) return false;
+  if (command.id == CommandId::wait || command.id == CommandId::client_no_touch) return !client.transaction.open();
+  if (command.id == CommandId::reset && connections_->no_touch().contains(client.id)) return true;
   return command.has(protocol::kNoAuth) && users_.is_in_use();
 }
 

@@ -221,6 +221,7 @@ uint64_t LockSpace::owner_hash(engine::ValueType type, std::string_view owner) c
 void LockSpace::follow_ops(std::string_view ops, const Grantee& grantee) {
   engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
     if (op.code == engine::OpCode::protect) return;  // of a value that has come from a node
+    if (op.code == engine::OpCode::used) return;
     Lock* const lock = locks_->find(op.db, op.key);
     if (op.code == engine::OpCode::drop) {
       if (lock != nullptr) erase(*lock);

@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "engine/audience.h"
+#include "engine/change/untouched.h"
 #include "engine/hash/hash_ops.h"
 #include "engine/list/events.h"
 #include "engine/stream/changes.h"
@@ -252,7 +253,7 @@ void run_with_events(Call& call, Handler handler) {
   }
 }
 
-void run_observed(Call& call, Handler handler) {
+static void run_sampled(Call& call, Handler handler) {
   const Observation& observation = call.store.observation();
   if (observation.samples) call.sample_weight = observation.observer->draw_command();
   if (call.sample_weight == 0) return run_with_events(call, handler);
@@ -262,6 +263,10 @@ void run_observed(Call& call, Handler handler) {
   const size_t before = reply_bytes();
   run_with_events(call, handler);
   observation.observer->on_sampled_command(call, std::max(before, reply_bytes()) - before);
+}
+
+void run_observed(Call& call, Handler handler) {
+  call.context.no_touch ? run_untouched(call, handler, run_sampled) : run_sampled(call, handler);
 }
 
 }  // namespace chainring::engine

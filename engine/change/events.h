@@ -35,7 +35,7 @@ void for_each_removal_event(std::string_view ops, KeyspaceEvent cause,
 
 // Runs the handler, and adds the events that context.events asks for.
 void run_with_events(Call& call, Handler handler);
-// The same, and the store's UsageObserver may sample the command.
+// The same, and the store's UsageObserver may sample the command. It also follows ExecContext::no_touch.
 void run_observed(Call& call, Handler handler);
 
 }  // namespace chainring::engine

@@ -19,13 +19,24 @@ void del(Call& call) {
   call.reply.integer(removed);
 }
 
-void count_present(Call& call, Call::Use use) {
+void exists(Call& call) {
   int64_t present = 0;
-  for (size_t i = 1; i < call.args.size(); ++i) present += call.find_to_read(call.key(i), use) != nullptr;
+  for (size_t i = 1; i < call.args.size(); ++i) present += call.find_to_read(call.key(i), Call::Use::leave) != nullptr;
   call.reply.integer(present);
 }
-void exists(Call& call) { count_present(call, Call::Use::leave); }
-void touch(Call& call) { count_present(call, Call::Use::touch); }
+
+// As in Redis, it also marks the keys of a client that has CLIENT NO-TOUCH.
+void touch(Call& call) {
+  int64_t present = 0;
+  for (size_t i = 1; i < call.args.size(); ++i) {
+    const Key key = call.key(i);
+    Entry* const entry = call.find_to_read(key, Call::Use::leave);
+    if (entry == nullptr) continue;
+    call.note_read(*entry, key);
+    ++present;
+  }
+  call.reply.integer(present);
+}
 
 void type(Call& call) {
   const Entry* entry = call.find_to_read(call.key(1), Call::Use::leave);

@@ -21,6 +21,7 @@ void object_encoding(Call& call) {
 }
 
 void object_freq(Call& call) {
+  call.await_reads(call.key(2).slot);
   const Entry* entry = asked_entry(call);
   if (entry == nullptr) return;
   if (counts_frequency(call.store.uses().policy())) return call.reply.integer(call.store.uses().frequency(*entry));
@@ -30,9 +31,11 @@ void object_freq(Call& call) {
 }
 
 void object_idletime(Call& call) {
+  const bool knows_reads = call.await_reads(call.key(2).slot);
   const Entry* entry = asked_entry(call);
   if (entry == nullptr) return;
-  if (!counts_frequency(call.store.uses().policy())) return call.reply.integer(call.store.uses().idle_seconds(*entry));
+  if (!counts_frequency(call.store.uses().policy()))
+    return call.reply.integer(knows_reads ? call.store.uses().idle_seconds(*entry) : 0);
   call.reply.error(
       "ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that when switching between "
       "policies at runtime LRU and LFU data will take some time to adjust.");

@@ -218,6 +218,10 @@ void KeyStore::set_eviction_scope(const EvictionScope& scope) {
   is_kept(db, entry.key()) ? uses_.note_kept(entry) : uses_.note(entry, all_.keys - kept().keys);
 }
 
+[[gnu::noinline, gnu::flatten]] void KeyStore::note_telling_read(Entry& entry, KeyPlace key, bool at_head) {
+  if (key.db < kDatabaseCount) uses_.note_read(entry, key, ranked_keys_beside(entry, key.db), at_head);
+}
+
 void KeyStore::insert(const Key& key, Entry* entry) {
   Keyspace& keys = keyspace_for_writing(key.slot, key.db);
   Change change(*this, key, keys);

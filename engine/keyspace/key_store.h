@@ -156,6 +156,15 @@ class KeyStore {
   void note_access(Entry* entry, uint8_t db) {
     uses_.ranks() && kept_ != nullptr ? note_access_beside_kept(*entry, db) : uses_.note(*entry, all_.keys);
   }
+  // The same for a use that makes no op, so that other members hear of it only by a hint [read-hints].
+  void note_read(Entry& entry, const KeyPlace& key, bool at_head) {
+    if (!uses_.try_note_read(entry)) note_telling_read(entry, key, at_head);
+  }
+  // The number of keys among which this one is ranked; 0 if it is kept, or nothing is ranked.
+  [[nodiscard]] uint64_t ranked_keys_beside(const Entry& entry, uint8_t db) const {
+    if (!uses_.ranks() || is_kept(db, entry.key())) return 0;
+    return all_.keys - kept().keys;
+  }
 
   // The keys outside the scope are kept from now on [kept-keys]. KeptKeys::work() counts those that exist already.
   void set_eviction_scope(const EvictionScope& scope);
@@ -243,6 +252,7 @@ class KeyStore {
   }
   void note_first_access(const Key& key, Entry& entry);
   void note_access_beside_kept(Entry& entry, uint8_t db);
+  void note_telling_read(Entry& entry, KeyPlace key, bool at_head);
   void recount_kept(Slot slot, uint8_t db) {
     if (kept_ != nullptr) kept_->recount(slot, db);
   }
@@ -258,6 +268,7 @@ class KeyStore {
   Status change_value(const Key& key, OpCode code, std::string_view payload, RemovedElements* returning);
   void forget_step(Undo::Step& step);
   void undo_step(Undo::Step& step);
+  void undo_change(Undo::Step& step, const Key& key);
 
   ValueContext context_;
   const ClusterVersion* version_ = &kOwnVersion;

@@ -31,6 +31,13 @@ void KeyUses::set(const EvictionSettings& settings) {
   if (std::exchange(ranks_, ranks) != ranks) ranking_.reset(now_);
 }
 
+[[gnu::noinline]] void KeyUses::move_clock(Millis now) {
+  now_ = now;
+  second_ = now / kMillisPerSecond;
+  usage_of_second_ = (static_cast<uint64_t>(second_ * kMillisPerSecond) & ((uint64_t{1} << kTimeBits) - 1))
+                     << kTimeShift;
+}
+
 Ranking::Uses KeyUses::uses_of(const Entry& entry) const {
   const uint64_t usage = entry.usage();
   const Millis used_at = (usage & kHasCounter) == 0
@@ -39,8 +46,8 @@ Ranking::Uses KeyUses::uses_of(const Entry& entry) const {
   return {used_at, static_cast<uint8_t>(usage >> kReusesShift & Ranking::kReusesMax)};
 }
 
-void KeyUses::mark(Entry& entry, uint8_t reuses, uint32_t count) const {
-  const auto now = static_cast<uint64_t>(now_);
+void KeyUses::mark(Entry& entry, uint8_t reuses, uint32_t count, Millis time) const {
+  const auto now = static_cast<uint64_t>(time);
   const uint64_t rest = counts_frequency(policy_)
                             ? now >> kCountedTimeDropped << kCountedTimeShift | count << kCounterShift | kHasCounter
                             : now << kTimeShift;
@@ -59,6 +66,45 @@ void KeyUses::note_kept(Entry& entry) { mark(entry, 0, count_after_use(entry)); 
 void KeyUses::note_ranked(Entry& entry, uint64_t stored_keys) {
   const uint32_t count = count_after_use(entry);
   mark(entry, ranking_.after_use(uses_of(entry), now_, stored_keys, at_head_), count);
+}
+
+void KeyUses::add_hint(const KeyPlace& key, protocol::ReadHint::Kind kind) {
+  if (others_ != nullptr) hints_.push_back({key.hash, static_cast<uint32_t>(second_), key.slot, key.db, kind});
+}
+
+void KeyUses::note_read(Entry& entry, const KeyPlace& key, uint64_t ranked_keys, bool at_head) {
+  using enum protocol::ReadHint::Kind;
+  if (!ranks_) {
+    if (!was_used_this_second(entry)) add_hint(key, first);
+    return entry.set_usage(static_cast<uint64_t>(now_) << kTimeShift);
+  }
+  const Ranking::Uses before = uses_of(entry);
+  const uint32_t count = count_after_use(entry);
+  if (count != 0 && count > frequency(entry)) {
+    add_hint(key, counted);
+  } else if (before.used_at < second_ * kMillisPerSecond) {
+    add_hint(key, first);
+  } else if (!at_head && hints_.size() < kRepeatsMax) {
+    add_hint(key, repeat);
+  }
+  mark(entry, ranked_keys == 0 ? 0 : ranking_.after_use(before, now_, ranked_keys, at_head), count);
+}
+
+// The ranking needs milliseconds, and gets its hints so soon that they count as uses of this moment.
+void KeyUses::note_hint(Entry& entry, const protocol::ReadHint& hint, uint64_t ranked_keys, bool at_head) {
+  if (!ranks_ && hint.second == second_) {
+    if (!was_used_this_second(entry)) entry.set_usage(usage_of_second_);
+    return;
+  }
+  const Ranking::Uses before = uses_of(entry);
+  if (!ranks_) return mark(entry, 0, 0, std::clamp(Millis{hint.second} * kMillisPerSecond, before.used_at, now_));
+  const uint32_t count = frequency(entry) + (hint.kind == protocol::ReadHint::Kind::counted ? 1 : 0);
+  mark(entry, ranked_keys == 0 ? 0 : ranking_.after_use(before, now_, ranked_keys, at_head),
+       std::min(count, UseCounter::kCountMax));
+}
+
+void KeyUses::note_unheard(Entry& entry) const {
+  mark(entry, uses_of(entry).reuses, frequency(entry), second_ * kMillisPerSecond - 1);
 }
 
 void KeyUses::note_first(Entry& entry, uint64_t hash, Ranking::Stored stored) {

@@ -108,9 +108,21 @@ bool KeyStore::keep_copy(const Key& key, const Entry& entry) {
   return true;
 }
 
+// Taking a change back is no use of the key. Its client may have CLIENT NO-TOUCH, and may run it again [no-touch].
 void KeyStore::undo_step(Undo::Step& step) {
-  using Kind = Undo::Step::Kind;
   const Key key = key_in(step.slot, step.key, step.db);
+  const Entry* const present = find(key);
+  const Entry* const marked = present != nullptr ? present : step.kept;
+  const uint64_t usage = marked == nullptr ? 0 : marked->usage();
+  undo_change(step, key);
+  if (marked == nullptr) return;
+  const bool is_renamed = step.kind == Undo::Step::Kind::rename;
+  Entry* const entry = find(is_renamed ? key_in(step.slot, step.text, static_cast<uint8_t>(step.number)) : key);
+  if (entry != nullptr) entry->set_usage(usage);
+}
+
+void KeyStore::undo_change(Undo::Step& step, const Key& key) {
+  using Kind = Undo::Step::Kind;
   garbage_.uncount_kept(step.covered_bytes);
   switch (step.kind) {
     case Kind::restore:

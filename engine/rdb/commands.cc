@@ -85,8 +85,10 @@ class RdbBulk {
 FieldClock field_clock(const Call& call) { return {call.context.expiry_time(), call.context.wall_ahead}; }
 
 void dump(Call& call) {
-  const Entry* entry = call.find_to_read(call.key(1), Call::Use::leave);
+  const Key key = call.key(1);
+  Entry* const entry = call.find_to_read(key, Call::Use::leave);  // compressed elements stay so
   if (entry == nullptr) return call.reply.null();
+  if (!call.context.no_touch) call.note_read(*entry, key);
   RdbBulk bulk(call);
   try {
     bulk.add_footer(write_dumped(bulk.writer(), *entry, field_clock(call)));
@@ -231,6 +233,8 @@ void restore(Call& call) {
   RestoreOptions options;
   if (!parse_restore_options(call, options)) return;
   const Key key = call.key(1);
+  // A late hint for the former value must not count as a use of the new one.
+  if (options.idle_seconds >= 0 || options.frequency >= 0) call.await_reads(key.slot);
   const bool present = call.find(key) != nullptr;
   if (present && !options.replace) return call.reply.error("BUSYKEY Target key name already exists.");
   Millis deadline = kNoDeadline;
@@ -251,8 +255,10 @@ void restore(Call& call) {
   Entry& entry = *call.store.find(key);
   const KeyUses& uses = call.store.uses();
   const bool counts = counts_frequency(uses.policy());
-  if (options.idle_seconds >= 0 && !counts) uses.set_idle_seconds(entry, static_cast<uint32_t>(options.idle_seconds));
+  if (options.idle_seconds >= 0 && !counts)
+    uses.set_idle_seconds(entry, static_cast<uint32_t>(std::min<int64_t>(options.idle_seconds, UINT32_MAX)));
   if (options.frequency >= 0 && counts) uses.set_frequency(entry, static_cast<uint32_t>(options.frequency));
+  if ((counts ? options.frequency : options.idle_seconds) >= 0) call.set_usage(key, entry.usage());
   call.reply.ok();
 }
 

@@ -25,6 +25,7 @@ enum ScriptFlag : uint8_t {
   kAllowStale = 1 << 2,
   kNoCluster = 1 << 3,
   kAllowCrossSlotKeys = 1 << 4,
+  kLeavesKeysIdle = 1 << 5,  // has no name: the script is protocol::kDescribingScript
 };
 // "no-writes" and so on, in the order of the bits; empty for another bit.
 [[nodiscard]] std::string_view script_flag_name(uint8_t flag);

@@ -7,6 +7,7 @@
 #include "engine/script/host.h"
 #include "engine/script/run.h"
 #include "engine/script/runtime.h"
+#include "protocol/command/describing_script.h"
 
 namespace chainring::engine {
 namespace {
@@ -56,7 +57,9 @@ bool may_begin(Call& call, uint8_t flags, bool read_only) {
 
 void run(Call& call, const ScriptRuntime::Found& script, size_t keys, bool read_only) {
   if (script->declares_flags && !may_begin(call, script->flags, read_only)) return;
-  const auto flags = static_cast<uint8_t>(script->flags | (read_only ? kNoWrites : 0));
+  const auto flags =
+      static_cast<uint8_t>(script->flags | (read_only ? kNoWrites : 0) |
+                           (read_only && call.args[1] == protocol::kDescribingScript ? kLeavesKeysIdle : 0));
   ScriptRuntime& runtime = *call.scripts;
   const ScriptRuntime::Lease interpreter(runtime);
   Run running(call, *interpreter, script->sha1, flags, keys, call.args.subspan(kKeyCountArg + 1));

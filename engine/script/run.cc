@@ -102,6 +102,7 @@ Run::Run(Call& call, Interpreter& interpreter, std::string_view name, uint8_t fl
       reply_begin_(call.reply.out().size()) {
   if (context_.pacer != nullptr) context_.pacer = this;
   context_.found_absent = &found_absent_;
+  context_.no_touch |= (flags & kLeavesKeysIdle) != 0;
 }
 
 void Run::execute(const Script& script) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <exception>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -55,6 +56,7 @@ class Run final : public Activity, private Pacer {
 
  private:
   void pace(size_t elements) override;  // of the commands that the script calls
+  void await(const std::function<bool()>& condition) override { call_.context.pacer->await(condition); }
   [[nodiscard]] bool give_way(size_t elements);
 
   void execute(lua_CFunction body);

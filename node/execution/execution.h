@@ -68,6 +68,7 @@ struct RequestContext {
   bool scan_ends = false;  // see engine::ExecContext
   bool anywhere = false;   // it names no keys, and may run in another slot (ReplyReceiver::undone)
   bool tracks = false;     // its client caches what it reads (KeyObserver)
+  bool no_touch = false;   // see engine::ExecContext
   bool monitored = false;  // some client sees what its scripts call (KeyObserver)
   uint64_t client = 0;     // see Origin
   uint64_t waiter = 0;     // a blocking command of this client, see KeyWaiters; 0: it does not wait

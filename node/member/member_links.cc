@@ -272,6 +272,13 @@ void MemberLinks::send_messages() {
       protocol::send_frame(transport_, link, protocol::FrameType::ping, protocol::Ping{});
     }
   }
+  // A hint follows the record that has made its key, if they take the same link.
+  if (store_.read_hints.has_messages()) {
+    store_.read_hints.send([this](MemberId member) {
+      const std::optional<ConnId> link = is_silent(member) ? std::nullopt : link_to(member);
+      return link ? transport_.output(*link) : nullptr;
+    });
+  }
   // These come last, so that an offer follows the evictions of its turn.
   for (const Eviction::Message& message : store_.eviction.take_messages()) {
     const std::optional<ConnId> link = link_to(message.to);

@@ -7,6 +7,7 @@
 #include "protocol/command/backup.h"
 #include "protocol/command/command.h"
 #include "protocol/lock_keys.h"
+#include "session/client/connections.h"
 #include "session/client/room.h"
 #include "session/diagnostics/monitors.h"
 #include "session/diagnostics/slow_log.h"
@@ -71,6 +72,7 @@ Request DirectClients::request_of(const Asked& asked) {
   request.db = asked.db;
   request.resp = asked.resp;
   request.tracks = asked.tracks;
+  request.no_touch = clients_.connections().no_touch().contains(asked.ticket.client);
   request.monitored = clients_.monitors().active();
   request.to.ticket = asked.ticket;
   request.to.came_at = asked.came_at;

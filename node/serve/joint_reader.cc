@@ -300,10 +300,6 @@ bool JointReader::run(const protocol::CommandSpec& command, Args args, std::span
   }
   ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
   if (!context_.at_head) store_.count_member_read();
-  if (!store_.memory.evicts() || command.has(protocol::kNoTouch)) return true;
-  for (const Key& key : keys) {
-    if (!store_.chains().heads(key.of.slot, 0)) store_.eviction.note_member_read(key.of.slot, {&key.hash, 1});
-  }
   return true;
 }
 

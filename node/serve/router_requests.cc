@@ -112,7 +112,8 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_
   request.flags = head.flags;
   request.epoch = head.epoch;
   request.slot = head.slot;
-  request.db = head.db;
+  request.db = head.db & (protocol::kNoTouchInDb - 1);
+  request.no_touch = head.db >= protocol::kNoTouchInDb;
   request.resp = protocol::resp_of(head.flags);
   request.sender = sender.incarnation;
   request.number = head.number;

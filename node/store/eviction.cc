@@ -7,7 +7,6 @@
 #include "base/bytes.h"
 #include "engine/keyspace/key_store.h"
 #include "node/store/held_keys.h"
-#include "node/usage/usage.h"
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {
@@ -22,8 +21,6 @@ constexpr size_t kCompressedKeysPerTurnMax = 256;
 // An offer rests on a sample that is at most so old.
 constexpr Micros kSampleLifetime = 10 * kMicrosPerMilli;
 constexpr Micros kHistoryFitInterval = 100 * kMicrosPerMilli;
-constexpr size_t kReadsPerReportMax = 1024;
-constexpr Micros kReadReportInterval = 5 * kMicrosPerMilli;
 
 // Loads what the evictions of the last victims in the list are going to touch. Returns how many these are.
 size_t load_victims(const Chains& chains, std::span<const engine::Victim> victims) {
@@ -37,23 +34,14 @@ size_t load_victims(const Chains& chains, std::span<const engine::Victim> victim
 
 }  // namespace
 
-bool Eviction::handles(FrameType type) {
-  return type == FrameType::memory_level || type == FrameType::eviction_offer || type == FrameType::keys_read;
-}
+bool Eviction::handles(FrameType type) { return type == FrameType::memory_level || type == FrameType::eviction_offer; }
 
 void Eviction::on_frame(MemberId from, const protocol::Frame& frame, Micros now) {
   if (from == kNoMember || !database_) return;
   if (frame.type == FrameType::memory_level) {
     if (const auto level = frame.read<protocol::MemoryLevel>()) memory_.member_levels().on_level(from, *level, now);
-  } else if (frame.type == FrameType::eviction_offer) {
-    if (const auto offer = frame.read<protocol::EvictionOffer>()) rounds_.on_offer(from, *offer, now);
-  } else if (const auto read = frame.read<protocol::KeysRead>()) {
-    std::vector<engine::KeyPlace> keys;
-    for (const auto& [slot, hash] : read->keys) {
-      if (slot < kSlotCount) keys.push_back({hash, slot, 0});
-    }
-    database_->note_uses(keys);
-    usage_->curve().on_member_reads(from, *read);
+  } else if (const auto offer = frame.read<protocol::EvictionOffer>()) {
+    rounds_.on_offer(from, *offer, now);
   }
 }
 
@@ -61,8 +49,6 @@ void Eviction::send(MemberId to, FrameType type, const auto& message) {
   const WireVersion version = database_->store().version().current();
   messages_.push_back({to, type, version, encode(message, version)});
 }
-
-bool Eviction::has_reads() const { return !reads_.empty() || (usage_ && usage_->curve().has_member_reads()); }
 
 bool Eviction::has_kept_keys_to_walk() const {
   return memory_.keeps() && database_ && database_->store().kept_keys()->has_work();
@@ -76,7 +62,7 @@ void Eviction::work(const ring::Table& table, bool may_change, Now now) {
   compression_goes_on_ = false;
   if (may_change && memory_.wants_compression()) compress(now.mono);
   MemberLevels& levels = memory_.member_levels();
-  if (!memory_.evicts() && levels.members().empty() && !has_reads()) return;
+  if (!memory_.evicts() && levels.members().empty()) return;
   follow(table);
   const auto is_committed = [this](const MemberLevels::Record& record) {
     return chains_.committed(record.slot) >= record.sequence;
@@ -85,15 +71,13 @@ void Eviction::work(const ring::Table& table, bool may_change, Now now) {
   levels.forget_past(is_committed, now.mono);
   make_offers(now.mono);
   state_level(now.mono);
-  report_reads(table, now.mono);
 }
 
 Micros Eviction::next_work(Micros now) const {
   if (compression_goes_on_ || memory_.member_levels().has_work()) return now;
   if (!memory_.evicts()) return kNever;
   if (has_kept_keys_to_walk()) return now;
-  const Micros report_at = has_reads() ? reads_reported_at_ + kReadReportInterval : kNever;
-  return std::max(now, std::min(rounds_.due(statement()), report_at));
+  return std::max(now, rounds_.due(statement()));
 }
 
 // The tail of a chain hears the level of a learner too, because it sends the copy.
@@ -135,32 +119,6 @@ void Eviction::state_level(Micros now) {
       send(head, FrameType::memory_level, said);
     }
   }
-}
-
-void Eviction::note_member_read(Slot slot, std::span<const uint64_t> key_hashes) {
-  for (const uint64_t hash : key_hashes) {
-    const uint64_t position = reads_seen_++;
-    if (position < kReadsPerReportMax) {
-      reads_.push_back({slot, hash});
-    } else if (const uint64_t at = random_.below(position + 1); at < kReadsPerReportMax) {
-      reads_[at] = {slot, hash};
-    }
-  }
-}
-
-void Eviction::report_reads(const ring::Table& table, Micros now) {
-  if (!has_reads() || now - reads_reported_at_ < kReadReportInterval) return;
-  reads_reported_at_ = now;
-  std::map<MemberId, protocol::KeysRead> reports;
-  for (const protocol::KeysRead::Key& key : reads_) reports[table.head(key.slot)].keys.push_back(key);
-  for (const protocol::FollowedUse& read : usage_->curve().take_member_reads())
-    reports[table.head(read.slot)].followed.push_back(read);
-  for (auto& [head, report] : reports) {
-    report.followed_below = usage_->curve().followed_below();
-    if (head != kNoMember && head != self()) send(head, FrameType::keys_read, report);
-  }
-  reads_.clear();
-  reads_seen_ = 0;
 }
 
 // ---- as a head ------------------------------------------------------------------------------------------------------

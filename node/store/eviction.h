@@ -21,8 +21,6 @@
 
 namespace chainring::node {
 
-class Usage;  // node/usage/usage.h
-
 class Eviction {
  public:
   struct Message {
@@ -33,21 +31,18 @@ class Eviction {
   };
 
   Eviction(DatabaseRef database, Chains& chains, const TransactionLocks& locks, const BusySlots& busy,
-           Committer& committer, MemoryLimit& memory, const std::unique_ptr<Usage>& usage, Random& random)
+           Committer& committer, MemoryLimit& memory, Random& random)
       : database_(database),
         chains_(chains),
         locks_(locks),
         busy_(busy),
         committer_(committer),
         memory_(memory),
-        usage_(usage),
         random_(random) {}
 
   [[nodiscard]] static bool handles(protocol::FrameType type);
   // Malformed frames are ignored. REQUIRES: handles(frame.type).
   void on_frame(MemberId from, const protocol::Frame& frame, Micros now);
-  // This member has answered a read of these keys although it is not their head [read-hints].
-  void note_member_read(Slot slot, std::span<const uint64_t> key_hashes);
 
   // Does one turn's work. Call it again at next_work(). `may_change`: values may be compressed now. REQUIRES: the
   // table has ranges, and is the one that the chains have applied.
@@ -74,9 +69,7 @@ class Eviction {
   void pay_debts(const ring::Table& table, Now now);
   void pay_debt(const ring::Table& table, MemberId member, size_t& keys_left, Micros now);
   void make_offers(Micros now);
-  [[nodiscard]] bool has_reads() const;
   void send(MemberId to, protocol::FrameType type, const auto& message);
-  void report_reads(const ring::Table& table, Micros now);
 
   [[nodiscard]] Shared& shared_with(const ring::Table& table, MemberId member);
   void sample(Shared& shared, uint64_t bytes, Micros now);
@@ -89,7 +82,6 @@ class Eviction {
   const BusySlots& busy_;
   Committer& committer_;
   MemoryLimit& memory_;
-  const std::unique_ptr<Usage>& usage_;  // set together with the database
   Random& random_;
 
   TableVersion followed_ = 0;
@@ -99,9 +91,6 @@ class Eviction {
   EvictionRounds rounds_;
   std::map<MemberId, Shared> shared_;
   Micros history_fitted_at_ = -kNever;
-  std::vector<protocol::KeysRead::Key> reads_;  // a fair sample of those since the last report
-  uint64_t reads_seen_ = 0;
-  Micros reads_reported_at_ = 0;
   std::vector<Message> messages_;
   engine::Ops ops_;  // scratch memory
 };

@@ -174,6 +174,10 @@ void ResumableExecution::pace(size_t elements) {
   undoable_ || ops.empty() ? fiber_.pace(elements) : fiber_.count(elements);
 }
 
+void ResumableExecution::await(const std::function<bool()>& condition) {
+  if (undoable_ || ops.empty()) fiber_.wait_until(condition);
+}
+
 void ResumableExecution::expect_large_change() {
   if (undoable_ || !ops.empty()) return;
   undoable_ = true;

@@ -92,6 +92,7 @@ class ResumableExecution final : private engine::Pacer {
   void begin_timing(uint32_t command);
   void pace(size_t elements) override;
   void expect_large_change() override;
+  void await(const std::function<bool()>& condition) override;
   bool begin(const RequestContext& request, const engine::ExecContext& context, size_t budget);
   template <class Enter>
   bool recording(Enter&& enter_fiber);

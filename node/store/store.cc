@@ -68,6 +68,7 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
     database_ = std::make_unique<engine::Database>(engine::DatabaseOptions{.hash_seed = table.message().hash_seed});
     database_->set_encoding_limits(encoding_limits_);
     database_->follow(version_);
+    database_->note_time(key_time_);
     memory.configure_database();
     provisional.emplace(*database_, blocking.waiters());
     usage = std::make_unique<Usage>(*database_, statistics, [this] {
@@ -89,6 +90,7 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
   fallback_audit.follow(table, self);
   executions.abort_changed(table, self);
   Status applied = chains_.membership().apply_table(table, self, lease_number);
+  read_hints.follow(table, self);
   if (!chains_.learner().learns()) database_->store().reshaper().received().forget_members();
   for (const Slot slot : blocking.waiters().slots()) {
     if (!chains_.heads(slot, 0)) blocking.waiters().forget_slot(slot);
@@ -379,16 +381,12 @@ bool Store::read(const Execution& execution, RequestKeys& keys, Millis margin) {
     if (deadline - margin <= context.now) return false;
   }
   if (may_take_long(execution, keys)) {
-    if (memory.evicts() && may_reply_much(*database_, memory.budget(), execution))
-      eviction.note_member_read(execution.slot, keys.hashes());
     executions.start(execution, context, keys.hashes(), true);
     return true;
   }
   const bool replied = run_and_reply(execution, keys, context);
   ASSERT(ops_.empty(), "a read of keys that have not expired changes nothing");
   ++member_reads_;
-  if (memory.evicts() && !execution.command->has(protocol::kNoTouch))
-    eviction.note_member_read(execution.slot, keys.hashes());
   if (!replied)
     committer.reply_when(execution.slot, committer.rests_on(execution, keys.hashes()), execution.to, reply_);
   return true;

@@ -19,6 +19,7 @@
 #include "node/store/eviction.h"
 #include "node/store/expiry_stop.h"
 #include "node/store/long_executions.h"
+#include "node/store/read_hints.h"
 #include "protocol/slot_figures.h"
 #include "session/client/request_batch.h"
 #include "session/settings/setting_overrides.h"
@@ -35,6 +36,11 @@ class Store final : private ChainObserver {
 
   // See Membership::apply_table(). The first table has the seed of the database's hashes [slot-coverage].
   [[nodiscard]] Status apply_table(const ring::Table& table, MemberId self, uint64_t lease_number);
+  // The time with which keys are marked when they are loaded, copied or changed by records.
+  void note_key_time(Millis now) {
+    key_time_ = now;
+    if (database_) database_->note_time(now);
+  }
   // Call it at the start and whenever the settings have changed. It warns if maxmemory exceeds the cgroup's limit.
   void apply_settings(const Settings& settings, const session::SettingOverrides& overrides, Log& log);
   // This node's own value of evict-only, whatever the cluster has [kept-agreed].
@@ -177,6 +183,7 @@ class Store final : private ChainObserver {
   Chains chains_;
   TransactionLocks locks_;
   size_t replicas_ = 0;  // see ScriptKeys::Surroundings
+  Millis key_time_ = 0;
   uint64_t member_reads_ = 0;
   uint64_t keys_by_others_ = 0;
   std::string own_evict_only_;
@@ -202,7 +209,8 @@ class Store final : private ChainObserver {
   Committer committer{database_, chains_, watches, blocking, version_};
   PreparedWrites prepared{database_, chains_, locks_, committer};
   MemoryLimit memory{database_, chains_, committer};
-  Eviction eviction{database_, chains_, locks_, busy, committer, memory, usage, random_};
+  Eviction eviction{database_, chains_, locks_, busy, committer, memory, random_};
+  ReadHints read_hints{database_, chains_, usage};
   Defragmenter defragmenter{database_, locks_, busy};
   LongExecutions executions{{database_, scripts.catalogue(), rules_, locks_, replicas_, arrivals},
                             chains_,
@@ -220,6 +228,7 @@ class Store final : private ChainObserver {
   context.random = &random_;
   context.db = requested.db;
   context.slot = requested.slot;
+  context.no_touch = requested.no_touch;
   context.audience = committer.audience();
   context.events = context.audience == nullptr ? 0 : context.audience->events();
   return context;

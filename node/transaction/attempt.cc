@@ -191,7 +191,10 @@ void Attempt::enqueue(Step& step, Ticket ticket) {
   begin_frame(peer);
   ByteWriter writer(peer.frame);
   const size_t before = peer.frame.size();
+  const uint8_t db = step.db;
+  if (known_ != nullptr && known_->no_touch && step.slot != protocol::kLockPart) step.db |= protocol::kNoTouchInDb;
   writer(step);
+  step.db = db;
   ++peer.steps;
   const bool applies = (step.kind == Step::Kind::write || step.kind == Step::Kind::draft) && !is_long;
   const size_t cost = applies ? cost_of_applying(step.args.back()) : cost_of(peer.frame.size() - before);

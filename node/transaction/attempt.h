@@ -34,6 +34,7 @@ struct KnownKeys {
   bool all_slots = false;  // as a whole
   DatabaseSet spared = 0;  // the databases that it does not lock then [flush-locks-its-databases]
   TransactionKeys names;
+  bool no_touch = false;  // its steps are no uses of these keys [no-touch]
   // What IgnoredCalls passes from one attempt to the next [run-ahead].
   struct {
     uint64_t calls_max = UINT64_MAX;  // after so many ignored calls, scripts wait for every call

@@ -47,6 +47,7 @@ class StepPacer final : public engine::Pacer {
     fiber_.pace(elements);
     database_.record(&undo_);
   }
+  void await(const std::function<bool()>& condition) override { fiber_.wait_until(condition); }
 
  private:
   PacedFiber& fiber_;
@@ -157,6 +158,8 @@ void Branch::run_steps(std::string_view payload) {
     const size_t unread = reader.rest().size();
     reader(step);
     if (reader.failed()) give_up(Verdict::moved);
+    no_touch_ = step.db >= protocol::kNoTouchInDb;
+    step.db &= protocol::kNoTouchInDb - 1;
     protocol::StepResult result = receive(step);
     const Micros before = std::exchange(worked, fiber_->worked());
     count_step_time(worked - before);
@@ -453,6 +456,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   std::string scratch;
   engine::ExecContext context = within_budget(store_.context_for(request_in(slot)), store_.memory.budget());
   context.now = now_;
+  context.no_touch = no_touch_;
   context.expiry_stops_at = expiry_stops_at();
   context.slots = here;
   context.scratch = &scratch;

@@ -108,6 +108,7 @@ class Branch {
   PacedFiber* fiber_ = nullptr;  // during work()
   std::deque<Message> inbox_;
   RequestDigest request_;  // see protocol::Steps
+  bool no_touch_ = false;  // of the present step [no-touch]
   uint64_t steps_ = 0;     // that have come
   std::map<Slot, Part> parts_;
   protocol::StepResults results_;       // that are not sent yet

@@ -66,6 +66,7 @@ void TransactionLeader::locate_keys(Attempt& attempt, Running& member) {
           {Verdict::refused, concat("ERR a peer forwarded an invalid transaction: ", parsed.status().message())});
     member.transaction = *std::move(parsed);
   }
+  member.known.no_touch = member.requested.no_touch && attempt.cluster_version() >= kGrowthVersion;
   attempt.add_member(member.known, member.request);
   if (member.purpose == Purpose::peek || member.purpose == Purpose::short_peek) return;
   const bool is_alone = member.transaction->commands.size() == 1 && member.transaction->marks.empty();

@@ -96,7 +96,6 @@ enum CommandFlag : uint64_t {
   kNamesChannels = 1ull << 37,  // the arguments at its key positions are sharded channels
   kLockCommand = 1ull << 38,    // LOCK and its subcommands
   kRingCommand = 1ull << 39,    // a subcommand of RING
-  kNoTouch = 1ull << 40,        // as in Redis, this read does not save its keys from eviction [read-hints]
   // Ours: the table derives these from the other fields, so a row does not state them.
   kSubcommand = 1ull << 41,  // is declared as "container|name"
   kTakesKeys = 1ull << 42,   // has key positions or a key search, and not kNamesChannels

@@ -4,9 +4,11 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "base/ids.h"
+#include "base/release.h"
 #include "base/time.h"
 
 namespace chainring::protocol {
@@ -51,18 +53,44 @@ struct FollowedUse {
   void fields(auto& a) { a(hash, at, deadline, bytes, slot, db, kind); }
 };
 
-// A sample of the keys for which a member has answered reads although it is not their head [read-hints].
+// A read that other members of the key's chain have to hear of [read-hints]. It travels as it lies in memory, because
+// there is one for every few reads.
+struct ReadHint {
+  enum class Kind : uint8_t {
+    repeat,   // only the head wants it, to rank the key
+    first,    // the first use of the key in this second
+    counted,  // it has raised the counter of an LFU policy
+  };
+
+  uint64_t hash;
+  uint32_t second;  // of the time of keys
+  Slot slot;
+  uint8_t db;
+  Kind kind;
+};
+static_assert(sizeof(ReadHint) == 16, "it has no padding");
+
+// The reads that a member has answered since its last such message [read-hints].
 struct KeysRead {
   struct Key {
     Slot slot = 0;
     uint64_t hash = 0;
     void fields(auto& a) { a(slot, hash); }
   };
-  std::vector<Key> keys;
+  std::vector<Key> keys;  // before kGrowthVersion, in place of `hints`, and only to the head
   // All reads of the keys whose hash, cut to its low 32 bits, is below `followed_below`.
   std::vector<FollowedUse> followed = {};
   uint32_t followed_below = 0;
-  void fields(auto& a) { a(keys, followed, followed_below); }
+  std::string hints = {};  // an array of ReadHint
+  bool has_gap = false;    // the sender has dropped hints, because it could not reach the receiver
+  // A head that is asked how a key is used wants all hints at once [idle-time]. It sends the time of its own clock, and
+  // the member repeats that time after the last hint that it had. 0 stands for none.
+  Micros question = 0;
+  Micros answer = 0;
+  void fields(auto& a) {
+    a(keys, followed, followed_below);
+    if (a.version() >= kGrowthVersion) a(hints, has_gap, question, answer);
+  }
 };
 
 }  // namespace chainring::protocol

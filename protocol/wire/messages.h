@@ -291,6 +291,9 @@ inline constexpr uint16_t kFailsFast = kRequestRing;
 inline constexpr uint16_t kPassesOthers = kRequestAddressed;
 // On a plain FLUSHALL, FLUSHDB or SWAPDB: no other slot gets it, so it is misplaced unless this one has all keys.
 inline constexpr uint16_t kOnlySlot = kRequestSingle;
+// From kGrowthVersion on, this bit in the `db` of a Request to a node, or of a Step, stands for CLIENT NO-TOUCH
+// [no-touch].
+inline constexpr uint8_t kNoTouchInDb = 0x80;
 
 [[nodiscard]] constexpr uint16_t request_flags(RespVersion resp, bool writes) {
   return static_cast<uint16_t>((resp == RespVersion::resp3 ? kRequestResp3 : 0) | (writes ? kRequestWrite : 0));

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -25,6 +26,7 @@ class Connections;
 class Quarantine;
 
 using ClientId = uint64_t;  // CLIENT ID: grows with every connection
+using NoTouchClients = std::set<ClientId>;
 
 // The position of one reply in its client's order.
 struct Ticket {

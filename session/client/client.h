@@ -60,7 +60,6 @@ struct Client {
     protocol::RespVersion resp = protocol::RespVersion::resp2;
     uint8_t db = 0;
     bool no_evict = false;
-    bool no_touch = false;
     bool readonly = false;     // READONLY
     bool replies_off = false;  // CLIENT REPLY OFF
     bool skip_this = false;    // CLIENT REPLY SKIP came before this request,

@@ -36,6 +36,7 @@ void Connections::erase(Client& client) {
   note_surprise(client);
   discount(client);
   pipelines_.note_ended(client.replies.head() + client.replies.pending() - client.completed);
+  no_touch_.erase(client.id);
   by_id_.erase(client.id);
   by_conn_.erase(by_conn_.find(client.conn));
 }

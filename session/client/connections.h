@@ -56,6 +56,8 @@ class Connections {
   [[nodiscard]] bool must_log_in(const Client& client) const {
     return !client.login.authenticated && env_.password_needed();
   }
+  // The clients that have CLIENT NO-TOUCH. It changes only while they have no request in flight [no-touch].
+  [[nodiscard]] NoTouchClients& no_touch() { return no_touch_; }
 
   // ---- Requests
   // The command for which positions are opened now; count_ for none.
@@ -209,6 +211,7 @@ class Connections {
   WatchCounts watch_counts_;  // outlives the clients
   boost::unordered_flat_map<ConnId, std::unique_ptr<Client>> by_conn_;
   boost::unordered_flat_map<ClientId, Client*> by_id_;
+  NoTouchClients no_touch_;
   mutable Client* current_ = nullptr;  // that was looked up or served last
   protocol::CommandId running_ = protocol::CommandId::count_;
   ClientId last_id_;

@@ -65,7 +65,7 @@ std::string flags_of(Clients& clients, const Client& client) {
   if (uses_unixsocket(clients, client)) flags.push_back('U');
   if (client.options.readonly) flags.push_back('r');
   if (client.options.no_evict) flags.push_back('e');
-  if (client.options.no_touch) flags.push_back('T');
+  if (clients.connections().no_touch().contains(client.id)) flags.push_back('T');
   return flags.empty() ? "N" : flags;
 }
 
@@ -256,11 +256,19 @@ void kill(CommandContext& call) {
   call.reply.integer(kill_fitting(call, filter));
 }
 
-template <bool Client::Options::* kOption>
-void set_switch(CommandContext& call) {
+void no_evict(CommandContext& call) {
   const auto on = parse_switch(call.args[2], "on", "off");
   if (!on) return call.reply.error(kSyntax);
-  call.client.options.*kOption = *on;
+  call.client.options.no_evict = *on;
+  call.reply.ok();
+}
+
+void no_touch(CommandContext& call) {
+  const auto on = parse_switch(call.args[2], "on", "off");
+  if (!on) return call.reply.error(kSyntax);
+  NoTouchClients& clients = call.clients.connections().no_touch();
+  clients.erase(call.client.id);
+  if (*on) clients.insert(call.client.id);
   call.reply.ok();
 }
 
@@ -326,8 +334,8 @@ void add_client_commands(HandlerTable& table) {
   set_handler(table, CommandId::client_info, client_info);
   set_handler(table, CommandId::client_list, list);
   set_handler(table, CommandId::client_kill, kill);
-  set_handler(table, CommandId::client_no_evict, set_switch<&Client::Options::no_evict>);
-  set_handler(table, CommandId::client_no_touch, set_switch<&Client::Options::no_touch>);
+  set_handler(table, CommandId::client_no_evict, no_evict);
+  set_handler(table, CommandId::client_no_touch, no_touch);
   set_handler(table, CommandId::client_reply, reply_mode);
   set_handler(table, CommandId::client_pause, pause);
   set_handler(table, CommandId::client_unpause, unpause);

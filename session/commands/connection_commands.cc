@@ -157,6 +157,7 @@ void unsubscribe(CommandContext& call) { call.clients.subscriptions().unsubscrib
 void reset(CommandContext& call) {
   Client& client = call.client;
   client.options = {};
+  call.clients.connections().no_touch().erase(client.id);
   client.transaction = {};
   call.clients.monitors().remove(client.id);
   call.clients.tracking().stop(client);

@@ -1,6 +1,7 @@
 #include "session/commands/debug_commands.h"
 
 #include "protocol/command/blocking.h"
+#include "protocol/command/describing_script.h"
 #include "session/commands/commands.h"
 
 namespace chainring::session {
@@ -60,17 +61,6 @@ bool write_example(std::string_view type, ReplyWriter& reply) {
   return true;
 }
 
-// What DEBUG OBJECT tells. As a script it finds its key wherever that is.
-constexpr std::string_view kDescribeValue = R"(
-local encoding = redis.pcall('object', 'encoding', KEYS[1])
-if not encoding then return redis.error_reply('ERR no such key') end
-if encoding.err then return encoding end
-local idle = redis.pcall('object', 'idletime', KEYS[1])
-local dump = redis.pcall('dump', KEYS[1])
-return redis.status_reply('Value at:0x0 refcount:1 encoding:' .. encoding ..
-  ' serializedlength:' .. (type(dump) == 'string' and #dump - 11 or 0) ..
-  ' lru:0 lru_seconds_idle:' .. (type(idle) == 'number' and idle or 0)))";
-
 void debug(CommandContext& call) {
   const std::string_view what = call.args[1];
   const size_t count = call.args.size();
@@ -94,7 +84,9 @@ void debug(CommandContext& call) {
 
 void add_debug_commands(HandlerTable& table) { set_handler(table, CommandId::debug, debug); }
 
-std::array<std::string_view, 4> describe_value(std::string_view key) { return {"EVAL_RO", kDescribeValue, "1", key}; }
+std::array<std::string_view, 4> describe_value(std::string_view key) {
+  return {"EVAL_RO", protocol::kDescribingScript, "1", key};
+}
 
 void Sleepers::add(Client& client, std::string_view seconds) {
   constexpr Micros kSleepMax = 3600 * kMicrosPerSecond;

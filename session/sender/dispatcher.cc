@@ -47,6 +47,7 @@ Outstanding& Dispatcher::keep(const Submission& submission) {
   if (is_unsharded_ && !submission.key.empty())
     request.key_group = static_cast<Place>(protocol::key_hash(submission.key) % kSlotCount);
   request.db = submission.db;
+  request.no_touch = has_no_touch(submission.to.ticket.client);
   request.flags = submission.flags | more_flags_;
   request.may_have_run = false;
   request.misplaced = false;
@@ -164,6 +165,8 @@ void Dispatcher::send(SlotQueue& queue, Outstanding& request, Lane& lane) {
     header.flags |= protocol::kPassesOthers;
     header.client = request.to.ticket.client;
   }
+  if (request.no_touch && is_slot(request.place) && lane.version() >= kGrowthVersion)
+    header.db |= protocol::kNoTouchInDb;
   queue.sent(request);
   request.sent_at = now_;
   const std::span<Lane* const> chain = lanes_.chain(request.place);

@@ -118,6 +118,12 @@ class Dispatcher {
   void begin_turn(Micros now) { now_ = now; }
   // Whether somebody sees what scripts call.
   void set_monitored(bool monitored) { more_flags_ = monitored ? protocol::kRequestMonitored : 0; }
+  // These clients have CLIENT NO-TOUCH. Their reads bypass no queue, because only a Request can say that [no-touch].
+  // The set is not owned, and outlives the dispatcher.
+  void follow_no_touch(const NoTouchClients& clients) { no_touch_ = &clients; }
+  [[nodiscard]] bool has_no_touch(ClientId client) const {
+    return no_touch_ != nullptr && !no_touch_->empty() && no_touch_->contains(client);
+  }
 
   // These two load what a batch is going to touch, so that the waits for memory overlap. The first is for requests to
   // these places. The second is for the reply with this id, and for those that are likely to follow it.
@@ -289,6 +295,7 @@ class Dispatcher {
   Receiver& receiver_;
   const Quarantine& quarantine_;
   Random& random_;
+  const NoTouchClients* no_touch_ = nullptr;
   const Judge* judge_ = nullptr;  // nullptr while the cluster has no users
   uint64_t revoked_at_ = 0;       // as of the last follow_users()
   size_t read_locality_ = 0;

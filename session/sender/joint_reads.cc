@@ -39,7 +39,7 @@ JointReads::Submission JointReads::Read::leg(const Part& part) const {
 
 bool JointReads::admits(const Submission& request) const {
   return request.client == 0 && request.bytes.size() <= protocol::kJointReadBytesMax && kept_bytes_ < kKeptBytesMax &&
-         dispatcher_.allows_bypass();
+         dispatcher_.allows_bypass() && !dispatcher_.has_no_touch(request.to.ticket.client);
 }
 
 [[gnu::noinline]] bool JointReads::take_leg(const Submission& request, Micros now) {

@@ -84,6 +84,7 @@ struct Outstanding : InFlight {
   Place place = 0;
   Place key_group = 0;  // whose replies are expected to be alike: its place, or without sharding a hash of its key
   uint8_t db = 0;
+  bool no_touch = false;
   uint16_t flags = 0;         // of protocol::RequestFlag
   bool may_have_run = false;  // it was in flight, and neither an answer nor a bounce will tell whether it ran
   bool misplaced = false;     // it must not run here; see Dispatcher::Return

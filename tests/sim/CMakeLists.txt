@@ -140,6 +140,7 @@ chainring_test(sim_tests LINK cluster_world EXTENDED
   moving_keys_test.cc deadline_test.cc pipeline_test.cc kept_copies_test.cc users/rights_history_test.cc
   clients/calls_test.cc handover_test.cc problems_test.cc move_waits_test.cc)
 chainring_test(router_inside_test LINK cluster_world EXTENDED SOURCES router_inside_test.cc)
+chainring_test(key_uses_test LINK cluster_world EXTENDED SOURCES key_uses_test.cc)
 chainring_test(own_disk_test LINK cluster_world EXTENDED SOURCES own_disk_test.cc)
 chainring_test(backup_test LINK cluster_world EXTENDED SOURCES backups/backup_test.cc)
 chainring_test(extremes_test LINK cluster_world EXTENDED SOURCES extremes_test.cc)

@@ -55,7 +55,7 @@ COMMAND(peer, "peer", "<version cluster-id role id incarnation nonce target rela
   .complexity = "O(1)", .summary = "Internal: starts the handshake between two processes of a cluster.")
 COMMAND(readonly, "readonly", "", 1, kLoading | kStale | kFast | kClusterOnly, Routing::session,
   .group = Group::cluster, .since = "3.0.0", .complexity = "O(1)",
-  .summary = "Allows reads from any member of a chain on this connection.", .categories = "connection")
+  .summary = "Has no effect, because any member of a chain answers reads.", .categories = "connection")
 COMMAND(readwrite, "readwrite", "", 1, kLoading | kStale | kFast | kClusterOnly, Routing::session,
   .group = Group::cluster, .since = "3.0.0", .complexity = "O(1)", .summary = "Ends READONLY.",
   .categories = "connection")

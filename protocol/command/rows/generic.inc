@@ -11,7 +11,7 @@ COMMAND(dump, "dump", "key", 2, kReadonly | kLongRunning, Routing::slot, .first_
   .group = Group::generic, .since = "2.6.0", .complexity = "O(N) where N is the size of the value",
   .summary = "Returns the value of a key as bytes for RESTORE, in Redis' format.", .categories = "keyspace",
   .key_use = "RO access", .tips = "nondeterministic_output")
-COMMAND(exists, "exists", "key [key ...]", -2, kReadonly | kFast | kApartEach | kNoTouch, Routing::split_sum,
+COMMAND(exists, "exists", "key [key ...]", -2, kReadonly | kFast | kApartEach, Routing::split_sum,
   .first_key = 1, .last_key = -1, .step = 1, .group = Group::generic, .since = "1.0.0",
   .complexity = "O(N) where N is the number of keys", .summary = "Counts the keys that exist.",
   .categories = "keyspace", .key_use = "RO", .tips = "request_policy:multi_shard response_policy:agg_sum")
@@ -21,7 +21,7 @@ COMMAND(expire, "expire", "key seconds [NX | XX | GT | LT]", -3, kWrite | kFast,
 COMMAND(expireat, "expireat", "key unix-time-seconds [NX | XX | GT | LT]", -3, kWrite | kFast, Routing::slot,
   .first_key = 1, .last_key = 1, .step = 1, .group = Group::generic, .since = "1.2.0", .complexity = "O(1)",
   .summary = "Sets the expiry of a key to a Unix time in seconds.", .categories = "keyspace", .key_use = "RW update")
-COMMAND(expiretime, "expiretime", "key", 2, kReadonly | kFast | kNoTouch, Routing::slot, .first_key = 1, .last_key = 1,
+COMMAND(expiretime, "expiretime", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1, .last_key = 1,
   .step = 1, .group = Group::generic, .since = "7.0.0", .complexity = "O(1)",
   .summary = "Returns the expiry of a key as a Unix time in seconds.", .categories = "keyspace", .key_use = "RO access")
 COMMAND(keys, "keys", "pattern", 2, kReadonly | kOnLocks, Routing::all_slots, .group = Group::generic, .since = "1.0.0",
@@ -37,14 +37,14 @@ COMMAND(object_encoding, "object|encoding", "key", 3, kReadonly | kHeadOnly, Rou
   .last_key = 2, .step = 1, .group = Group::generic, .since = "2.2.3", .complexity = "O(1)",
   .summary = "Returns how the value of a key is represented.", .categories = "keyspace", .key_use = "RO",
   .tips = "nondeterministic_output")
-COMMAND(object_freq, "object|freq", "key", 3, kReadonly | kHeadOnly, Routing::slot, .first_key = 2, .last_key = 2,
-  .step = 1, .group = Group::generic, .since = "4.0.0", .complexity = "O(1)",
+COMMAND(object_freq, "object|freq", "key", 3, kReadonly | kHeadOnly | kLongRunning, Routing::slot, .first_key = 2,
+  .last_key = 2, .step = 1, .group = Group::generic, .since = "4.0.0", .complexity = "O(1)",
   .summary = "Returns how often a key is used, on a logarithmic scale.", .categories = "keyspace", .key_use = "RO",
   .tips = "nondeterministic_output")
 COMMAND(object_help, "object|help", "", 2, kLoading | kStale, Routing::session, .group = Group::generic,
   .since = "6.2.0", .complexity = "O(1)", .summary = "Lists the subcommands.", .categories = "keyspace")
-COMMAND(object_idletime, "object|idletime", "key", 3, kReadonly | kHeadOnly, Routing::slot, .first_key = 2,
-  .last_key = 2, .step = 1, .group = Group::generic, .since = "2.2.3", .complexity = "O(1)",
+COMMAND(object_idletime, "object|idletime", "key", 3, kReadonly | kHeadOnly | kLongRunning, Routing::slot,
+  .first_key = 2, .last_key = 2, .step = 1, .group = Group::generic, .since = "2.2.3", .complexity = "O(1)",
   .summary = "Returns the seconds since a key was last used.", .categories = "keyspace", .key_use = "RO",
   .tips = "nondeterministic_output")
 COMMAND(object_refcount, "object|refcount", "key", 3, kReadonly | kHeadOnly, Routing::slot, .first_key = 2,
@@ -61,11 +61,11 @@ COMMAND(pexpireat, "pexpireat", "key unix-time-milliseconds [NX | XX | GT | LT]"
   .first_key = 1, .last_key = 1, .step = 1, .group = Group::generic, .since = "2.6.0", .complexity = "O(1)",
   .summary = "Sets the expiry of a key to a Unix time in milliseconds.", .categories = "keyspace",
   .key_use = "RW update")
-COMMAND(pexpiretime, "pexpiretime", "key", 2, kReadonly | kFast | kNoTouch, Routing::slot, .first_key = 1,
+COMMAND(pexpiretime, "pexpiretime", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1,
   .last_key = 1, .step = 1, .group = Group::generic, .since = "7.0.0", .complexity = "O(1)",
   .summary = "Returns the expiry of a key as a Unix time in milliseconds.", .categories = "keyspace",
   .key_use = "RO access")
-COMMAND(pttl, "pttl", "key", 2, kReadonly | kFast | kNoTouch, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
+COMMAND(pttl, "pttl", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
   .group = Group::generic, .since = "2.6.0", .complexity = "O(1)",
   .summary = "Returns the milliseconds until a key expires.", .categories = "keyspace", .key_use = "RO access",
   .tips = "nondeterministic_output")
@@ -108,11 +108,11 @@ COMMAND(touch, "touch", "key [key ...]", -2, kReadonly | kFast | kApartEach | kH
   .complexity = "O(N) where N is the number of keys",
   .summary = "Updates the last access time of keys, and returns how many exist.", .categories = "keyspace",
   .key_use = "RO", .tips = "request_policy:multi_shard response_policy:agg_sum")
-COMMAND(ttl, "ttl", "key", 2, kReadonly | kFast | kNoTouch, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
+COMMAND(ttl, "ttl", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
   .group = Group::generic, .since = "1.0.0", .complexity = "O(1)",
   .summary = "Returns the seconds until a key expires.", .categories = "keyspace", .key_use = "RO access",
   .tips = "nondeterministic_output")
-COMMAND(type, "type", "key", 2, kReadonly | kFast | kNoTouch, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
+COMMAND(type, "type", "key", 2, kReadonly | kFast, Routing::slot, .first_key = 1, .last_key = 1, .step = 1,
   .group = Group::generic, .since = "1.0.0", .complexity = "O(1)", .summary = "Returns the type of the value of a key.",
   .categories = "keyspace", .key_use = "RO")
 COMMAND(unlink, "unlink", "key [key ...]", -2, kWrite | kFast | kApartEach, Routing::split_sum, .first_key = 1,

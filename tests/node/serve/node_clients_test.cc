@@ -208,7 +208,9 @@ TEST_CASE("Node clients: a member knows how long keys are idle that it only rece
   middle.replicate(1, "a", "1");
   scene.acknowledge(middle.successor, protocol::slot_of("a"), 1);
   scene.advance(7 * kSecond);
-  CHECK(scene.say(middle.client, "OBJECT IDLETIME a") == ":7\r\n");
+  CHECK(scene.say(middle.client, "OBJECT IDLETIME a").empty());  // the other members do not answer [idle-time]
+  scene.pass(2 * ReadHints::kReportInterval);
+  CHECK(scene.net.take_output(middle.client) == ":7\r\n");
 }
 
 TEST_CASE("Node clients: a member's read needs a lease, and a chain that is active") {

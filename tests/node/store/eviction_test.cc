@@ -2,6 +2,7 @@
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
+#include <cstring>
 
 namespace chainring::node::test {
 namespace {
@@ -262,9 +263,10 @@ TEST_CASE("Node: a member tells the head which keys it answered reads for, and t
   for (const Frame& frame : scene.frames(middle.head)) {
     if (frame.type != protocol::FrameType::keys_read) continue;
     const auto report = decode<protocol::KeysRead>(frame.payload, kWireVersion);
-    for (const protocol::KeysRead::Key& key : report->keys) {
-      if (key.slot == slot) told.push_back(key.hash);
-    }
+    protocol::ReadHint hint;
+    REQUIRE(report->hints.size() == sizeof hint);
+    std::memcpy(&hint, report->hints.data(), sizeof hint);
+    if (hint.slot == slot) told.push_back(hint.hash);
   }
   CHECK(told == std::vector<uint64_t>{engine::hash_key("a", kHashSeed)});
 }

@@ -252,7 +252,7 @@ TEST_CASE("command_table: a command in one slot is fast, is flagged as long, or 
     return row.routing == Routing::slot && !row.has(kFast | kLongRunning | kLongWithCount | kLongWithString);
   };
   CHECK(names_if(is_unflagged) ==
-        "blmove brpoplpush geodist lmove msetex msetnx object|encoding object|freq object|idletime object|refcount "
+        "blmove brpoplpush geodist lmove msetex msetnx object|encoding object|refcount "
         "psetex rename rpoplpush set setbit setex setrange substr xgroup|create xgroup|createconsumer xgroup|setid");
   CHECK(names_if([](const CommandSpec& row) { return row.has(kFast) && row.has(kLongRunning); }) == "xautoclaim");
   CHECK(names_with(kLongWithCount) == "lpop rpop spop zpopmax zpopmin");
