@@ -313,7 +313,9 @@ TEST_CASE("status_report: it suggests rules by the time that is lost at all node
   report.members.back().slots = 1;  // so the cluster cannot do without sharding
   CHECK(suggest_rules(f.ring, f.facts, report).empty());
   f.facts.loads[2].rule_candidates = {{"", false, 100, 2'000'000, 3, 3}, {"shop:(*):**", true, 40, 40'000, 1, 1}};
+  CHECK_FALSE(mentions(json_of(status_report(f.ring, f.facts)), "shop"));  // [page-is-public]
 
+  f.facts.shows_rules = true;
   report.suggestions = suggest_rules(f.ring, f.facts, report);
   REQUIRE(report.suggestions.size() == 2);
   CHECK(mentions(report.suggestions[0].next, "run chainring top"));
