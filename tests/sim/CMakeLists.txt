@@ -11,12 +11,13 @@ target_link_libraries(sim_world PUBLIC chainring_base)
 add_library(cluster_world STATIC)
 chainring_compile_together(cluster_world warm_role SOURCES
   backups/backup_client.cc backups/backup_history.cc backups/backups.cc backups/restored_backup.cc
+  caches/cache_book.cc caches/cache_writer.cc caches/caches.cc caches/caching_client.cc
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
   clients/scripting_client.cc clients/unsharded_client.cc cluster.cc hosts.cc invariants.cc lock_invariants.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
-  faults/outage.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
+  faults/cut_off.cc faults/excuses.cc faults/outage.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
   greedy/crowd.cc greedy/heap_meter.cc greedy/loads.cc greedy/overload.cc
   power/ledger.cc power/ledger_client.cc power/load_checker.cc power/moving_keys.cc power/power_cuts.cc
   users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
@@ -138,7 +139,7 @@ chainring_test(sim_tests LINK cluster_world EXTENDED
   history/history_file_test.cc leases_test.cc history/list_history_test.cc memory_test.cc steps_test.cc
   history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc
   moving_keys_test.cc deadline_test.cc pipeline_test.cc kept_copies_test.cc users/rights_history_test.cc
-  clients/calls_test.cc handover_test.cc problems_test.cc move_waits_test.cc)
+  clients/calls_test.cc handover_test.cc problems_test.cc move_waits_test.cc caches/cache_book_test.cc)
 chainring_test(router_inside_test LINK cluster_world EXTENDED SOURCES router_inside_test.cc)
 chainring_test(own_disk_test LINK cluster_world EXTENDED SOURCES own_disk_test.cc)
 chainring_test(backup_test LINK cluster_world EXTENDED SOURCES backups/backup_test.cc)

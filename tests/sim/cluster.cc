@@ -8,6 +8,7 @@
 #include "node/node.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/waiting_client.h"
+#include "tests/sim/faults/cut_off.h"
 #include "tests/sim/faults/outage.h"
 #include "tests/sim/faults/rollouts.h"
 #include "tests/sim/faults/sickness.h"
@@ -47,7 +48,7 @@ constexpr Micros kFlushTransactionMost = kAllSlotsMost + 2 * kFlushPassMost;
 constexpr Micros kFetchWaitMost = 2 * kCalmWaitMost;
 constexpr Micros kFailureWaitMost = 600 * kMicrosPerMilli;
 constexpr Micros kLookEvery = 10 * kMicrosPerMilli;
-constexpr Millis kRepairLate = 10'000;  // longer than any node is away
+constexpr Micros kCachesJudgedEvery = 50 * kMicrosPerMilli;
 constexpr size_t kJudgeStatesMax = 2'000'000;
 constexpr uint64_t kUnjudgedKeysMost = 3;  // of a run
 constexpr size_t kBackupSocketBytes = size_t{256} << 10;
@@ -65,6 +66,11 @@ bool moves_keys(const ClusterPlan& plan) {
 // The courses `power` and `greedy` keep no history against which a backup could be checked.
 bool takes_backups(const ClusterPlan& plan) {
   return (plan.backups || plan.seed % 5 == 3) && plan.scenario != Scenario::power && plan.scenario != Scenario::greedy;
+}
+
+// The course `cut_off` starts its own caches.
+bool has_caches(const ClusterPlan& plan) {
+  return (plan.caches || plan.seed % 3 == 0) && plan.scenario != Scenario::cut_off;
 }
 
 // A router notices a slow reader only if sockets are finite and the file is long.
@@ -124,6 +130,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (plan.scenario == Scenario::upgrade) Upgrades::adapt(shape, random);
   if (plan.scenario == Scenario::sick) Sickness::adapt(shape, random);
   if (plan.scenario == Scenario::zones) Outage::adapt(shape, plan.seed);
+  if (plan.scenario == Scenario::cut_off) CutOff::adapt(shape, random);
   if (plan.scenario == Scenario::greedy) Overload::adapt(shape);
   if (has_greedy_client(plan)) Overload::adapt_to_faults(shape);
   const bool has_usual_load =
@@ -144,11 +151,6 @@ bool may_be_evicted(const std::string& key, const Shape& shape) {
   const auto matches = [&](const std::string& prefix) { return key.starts_with(prefix); };
   return shape.evicts && !key.starts_with("lock:") &&
          (shape.evictable_prefixes.empty() || std::ranges::any_of(shape.evictable_prefixes, matches));
-}
-
-// It runs after every turn, so it avoids health(), which visits all slots.
-bool is_draining(const Process& router, Now now) {
-  return router.readiness(now).message() == "this router is stopping";
 }
 
 // The stricter checks of an unsharded cluster end here, also for the pipelines that are in flight.
@@ -196,7 +198,7 @@ Cluster::Cluster(const ClusterPlan& plan)
     if (hosts_.is_node(host)) {
       if (const node::Node* const node = hosts_.node(host)) note_map(*node);
       fault_injector_.note_turn(host);
-      if (hosts_.is_pair(host) && is_draining(*hosts_.router(host), world_.local_now(host)))
+      if (hosts_.is_pair(host) && (world_.record().lasts(Harm::stopping, host) || is_leaving_replaced(host)))
         notebook_.drained_until[hosts_.inner_router_port(host)] = world_time_;
     }
     invariants_.after_turn(host);
@@ -213,29 +215,35 @@ Cluster::Cluster(const ClusterPlan& plan)
     local_reads_ += hosts_.local_reads(host);
     parent_.on_exit(host);
   };
-  world_.on_end = [this](HostId host) {
-    const Status outcome = world_.process(host)->outcome();
-    if ((plan_.scenario == Scenario::restart || plan_.scenario == Scenario::power) &&
-        (outcome.ok() || outcome.message().starts_with("the slots could not be saved")))
-      return;
-    if (plan_.scenario == Scenario::rolling && outcome.ok()) return;
-    const auto failed_with = [&](ErrorCode code) { return !outcome.ok() && outcome.code() == code; };
-    // It is refused, or had taken the name and has lost it again.
-    const bool lacks_a_name = failed_with(ErrorCode::already_exists) || failed_with(ErrorCode::unavailable);
-    if (host == hosts_.second_node() && lacks_a_name) return;
-    const bool may_lose_its_name = hosts_.is_node(host) && fault_injector_.may_lose_its_name(host);
-    const bool may_lose_its_place =
-        may_lose_its_name || (hosts_.is_node(host) && hosts_.shape().repair_after < kRepairLate);
-    const bool has_lost_its_place = may_lose_its_place && failed_with(ErrorCode::unavailable);
-    // The second process took the name over while the node was away, so the node is refused when it comes back.
-    const bool has_lost_its_name = may_lose_its_name && failed_with(ErrorCode::already_exists);
-    if (has_lost_its_place && restarts_.is_stopping()) return;  // A supervisor does not restart what it is stopping.
-    if (has_lost_its_place || has_lost_its_name) return fault_injector_.on_node_end(host);
-    if (fault_injector_.ended_by_its_disk(host)) return;
-    if (!fault_injector_.ended_as_asked(host) || !outcome.ok()) {
-      violate(concat(world_.name(host), " ended by itself: ", outcome.message()));
-    }
-  };
+  world_.on_end = [this](HostId host) { judge_exit(host); };
+}
+
+bool Cluster::is_leaving_replaced(HostId node) const {
+  return hosts_.node(node) != nullptr && hosts_.node(node)->finished() && excuses_.may_be_replaced(node, world_.now());
+}
+
+void Cluster::judge_exit(HostId host) {
+  const Status outcome = world_.process(host)->outcome();
+  const bool could_not_save = outcome.message().starts_with("the slots could not be saved") &&
+                              excuses_.has_disk_failed(host, world_.now() - kInPlaceWithin, world_.now());
+  if ((plan_.scenario == Scenario::restart || plan_.scenario == Scenario::power) && (outcome.ok() || could_not_save))
+    return;
+  if (plan_.scenario == Scenario::rolling && outcome.ok()) return;
+  const auto failed_with = [&](ErrorCode code) { return !outcome.ok() && outcome.code() == code; };
+  // It is refused, or had taken the name and has lost it again.
+  const bool lacks_a_name = failed_with(ErrorCode::already_exists) || failed_with(ErrorCode::unavailable);
+  if (host == hosts_.second_node() && lacks_a_name) return;
+  const bool is_node = hosts_.is_node(host);
+  const bool has_lost_its_place =
+      is_node && excuses_.may_be_replaced(host, world_.now()) && failed_with(ErrorCode::unavailable);
+  // The second process took the name over while the node was away, so the node is refused when it comes back.
+  const bool has_lost_its_name =
+      is_node && fault_injector_.may_lose_its_name(host) && failed_with(ErrorCode::already_exists);
+  if (has_lost_its_place && restarts_.is_stopping()) return;  // A supervisor does not restart what it is stopping.
+  if (has_lost_its_place || has_lost_its_name) return fault_injector_.on_node_end(host);
+  if (fault_injector_.ended_by_its_disk(host)) return;
+  if (!fault_injector_.ended_as_asked(host) || !outcome.ok())
+    violate(concat(world_.name(host), " ended by itself: ", outcome.message()));
 }
 
 void Cluster::violate(std::string what) {
@@ -254,7 +262,10 @@ void Cluster::note_map(const node::Node& node) {
   if (map.ranges.empty() || is_unsharded_ == node.table().placement().is_unsharded()) return;
   is_unsharded_ = !is_unsharded_;
   ++switches_;
-  if (notebook_.sharding == Sharding::never) note_first_spreading(notebook_);
+  if (notebook_.sharding != Sharding::never) return;
+  if (hosts_.the_operator() == nullptr || !hosts_.the_operator()->has_added_node())
+    violate("the keys are spread, although the operator has added no node");
+  note_first_spreading(notebook_);
 }
 
 void Cluster::coordinators_lost() {
@@ -327,6 +338,8 @@ RunReport Cluster::play() {
   if (plan_.scenario != Scenario::all_faults) hosts_.the_operator()->leave_the_rules();
   hosts_.the_operator()->move_keys(notebook_.keys_move);
   if (takes_backups(plan_)) backups_.emplace(world_, hosts_, notebook_, world_time_);
+  if (has_caches(plan_)) caches_.emplace(world_, hosts_, notebook_, world_time_);
+  if (caches_ || plan_.scenario == Scenario::cut_off) watch_caches();
   everybody_knows_at_ = world_.now() + kKnownWithin;
   RunReport report;
   if (plan_.scenario == Scenario::users) {
@@ -337,6 +350,8 @@ RunReport Cluster::play() {
     Sickness(*this).run();
   } else if (plan_.scenario == Scenario::zones) {
     Outage(*this).run();
+  } else if (plan_.scenario == Scenario::cut_off) {
+    CutOff(*this).run();
   } else if (upgrades) {
     upgrades->run();
   } else {
@@ -370,8 +385,10 @@ RunReport Cluster::play() {
   // Transactions and queues are not judged after a loss.
   const bool keeps_all = plan_.scenario == Scenario::calm || plan_.scenario == Scenario::restart ||
                          plan_.scenario == Scenario::rolling || plan_.scenario == Scenario::sick ||
-                         plan_.scenario == Scenario::zones || upgrades;
+                         plan_.scenario == Scenario::zones || plan_.scenario == Scenario::cut_off || upgrades;
   if (keeps_all && !notebook_.lost_slots.empty()) violate("nothing failed, and slots count as lost");
+  const bool may_lose_chain = excuses_.has_node_exited() && excuses_.nodes_hit(0, world_.now()) >= 2;
+  if (!may_lose_chain && !notebook_.lost_slots.empty()) violate("slots count as lost, and no fault explains it");
   if (violation_.empty() && !notebook_.complaints.empty()) violate(notebook_.complaints.front());
   if (violation_.empty()) judge_waits(report);
   if (violation_.empty()) judge_backups(report);
@@ -384,6 +401,7 @@ RunReport Cluster::play() {
   report.operations = notebook_.operations.size();
   report.answered = notebook_.answered;
   report.errors = notebook_.errors;
+  report.cached_values = caches_ ? caches_->values_held() : 0;
   report.grants = notebook_.grants.size();
   report.ring_changes = hosts_.the_operator()->granted();
   for (const HostId host : hosts_.nodes()) {
@@ -428,6 +446,7 @@ void Cluster::finish_with_clients() {
   for (const HostId host : hosts_.clients()) hosts_.client(host)->stop_calling();
   for (const HostId host : hosts_.node_clients()) hosts_.node_client(host)->stop_calling();
   for (RouterClient* const client : hosts_.router_clients()) client->stop_calling();
+  if (caches_) finish_with_caches();
   wait(kAnsweredWithin, "faults stopped, and a client still waits for a reply", [this] { return all_answered(); });
   run_for(kLocksFreeWithin);
   notebook_.locks_free_from = world_.now();
@@ -448,6 +467,20 @@ void Cluster::finish_with_clients() {
   });
   for (const HostId host : hosts_.listening_clients()) make_last_calls(host);
   wait(kAnsweredWithin, "all is quiet, and a client waits for a reply", [this] { return all_answered(); });
+}
+
+void Cluster::watch_caches() {
+  if (caches_) violate(caches_->violation());
+  world_.at(world_.now() + kCachesJudgedEvery, [this] { watch_caches(); });
+}
+
+void Cluster::finish_with_caches() {
+  caches_->stop_calling();
+  const auto are_quiet = [this] { return caches_->are_quiet(); };
+  wait(kAnsweredWithin, "faults stopped, and a client with a cache still waits for a reply", are_quiet);
+  if (violation_.empty()) caches_->read_all_keys();
+  wait(kAnsweredWithin, "all is quiet, and a client cannot read the cached keys", are_quiet);
+  wait(kAnsweredWithin, "all is quiet, and a cache stays stale", [this] { return caches_->are_fresh(); });
 }
 
 void Cluster::make_last_calls(HostId router_client) {
@@ -492,7 +525,8 @@ void Cluster::fail_a_node() {
     if (hosts_.leader() == nullptr || invariants_.lapsed_between(failed_at, world_.now()) > 0) break;
     const coordinator::RingState& ring = hosts_.leader()->state().ring();
     const auto has_two = [](const protocol::TableRange& range) { return range.chain.size() == 2; };
-    failed_with_two_copies_ = ring.copies() > 2 && std::ranges::any_of(ring.ranges(), has_two);
+    failed_with_two_copies_ =
+        hosts_.the_operator()->has_lowered_copies() && ring.copies() > 2 && std::ranges::any_of(ring.ranges(), has_two);
   }
 }
 
@@ -502,6 +536,7 @@ void Cluster::go_through_all_faults() {
   if (has_greedy_client(plan_)) {
     world_.faults().bytes_per_us = kGreedyLinkBytesPerUs;
     greedy = Overload::start_crowd(world_, loads::bursts(hosts_.router_port(0)));
+    world_.note_harm(Harm::network, hosts_.routers()[0], true);
   }
   fault_injector_.begin();
   if (hosts_.shape().logs) {  // A return from disk takes seconds, and the other faults have to meet all its steps.
@@ -565,7 +600,8 @@ void Cluster::judge_waits(RunReport& report) {
              keys_moved_between(notebook_, other.called - most, other.returned);
     };
     if (!is_judged || waited <= most) continue;
-    const bool meets_flush_transaction = std::ranges::any_of(notebook_.operations, holds_all_slots);
+    const bool meets_flush_transaction =
+        notebook_.keys_move && std::ranges::any_of(notebook_.operations, holds_all_slots);
     Micros allowed = most + (may_meet_a_move ? kFetchWaitMost : 0);
     if (meets_flush_transaction) {
       allowed += kFlushTransactionMost;
@@ -584,7 +620,8 @@ void Cluster::judge_waits(RunReport& report) {
 // [short-turns]. The router may learn about a lapse late.
 void Cluster::judge_what_was_given_up() {
   for (const Notebook::GivenUp& one : notebook_.given_up_early) {
-    if (invariants_.lapsed_between(one.called - kTableLateMost, one.answered) >= 2) continue;
+    const Micros from = one.called - kTableLateMost;
+    if (excuses_.nodes_hit(from, one.answered) >= 2 && invariants_.lapsed_between(from, one.answered) >= 2) continue;
     return violate(concat(one.what, " at ", one.answered, ", called at ", one.called));
   }
 }

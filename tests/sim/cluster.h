@@ -9,7 +9,9 @@
 #include <string>
 
 #include "tests/sim/backups/backups.h"
+#include "tests/sim/caches/caches.h"
 #include "tests/sim/clients/client.h"
+#include "tests/sim/faults/excuses.h"
 #include "tests/sim/faults/fault_injector.h"
 #include "tests/sim/faults/parent.h"
 #include "tests/sim/faults/recovery_duties.h"
@@ -34,6 +36,7 @@ enum class Scenario {
   rolling,     // the nodes are restarted one by one, within a grace period, while copying is slow (faults/rollouts.h)
   sick,        // one machine is sick for long, and then recovers or dies (faults/sickness.h)
   zones,       // links and zones fail, while nodes have workers and the cache is full (faults/outage.h)
+  cut_off,     // one machine loses the others for long, and keeps its clients (faults/cut_off.h)
   greedy,      // no faults, but more load than the links and the memory can take (greedy/overload.h)
   upgrade,     // processes go back and forth between two releases, and the upgrade is finished (faults/upgrades.h)
 };
@@ -47,6 +50,7 @@ struct ClusterPlan {
   bool logs = false;           // nodes have append-only logs in any scenario, and the run ends with a power cut
   bool router_inside = false;  // routers run inside nodes, in any scenario
   bool backups = false;        // clients take backups, whatever the seed is
+  bool caches = false;         // clients cache keys, whatever the seed is
   bool unsharded = false;      // the cluster is bootstrapped with `sharding no`
   bool switches = false;       // the operator switches sharding off and on
                                // For Scenario::power. The seed decides what is not given.
@@ -78,6 +82,7 @@ struct RunReport {
   uint64_t local_reads = 0;  // [local-read]
   uint64_t backups = 0;      // that are complete
   uint64_t failed_backups = 0;
+  uint64_t cached_values = 0;
   uint64_t switches = 0;  // of sharding, in either direction
   FaultCounts faults;
   Micros served_after = 0;  // from the end of the faults until every slot was served again
@@ -97,6 +102,7 @@ class Cluster {
   friend class Overload;     // it directs the run in Scenario::greedy
   friend class Sickness;     // it directs the faults in Scenario::sick
   friend class Outage;       // it directs the faults in Scenario::zones
+  friend class CutOff;       // it directs the fault in Scenario::cut_off
 
   // Runs until `done()`. It is a violation when that takes longer than `most`.
   void wait(Micros most, std::string_view violation, const std::function<bool()>& done);
@@ -109,6 +115,8 @@ class Cluster {
   void restart_twice();
   void fail_a_node();
   void finish_with_clients();
+  void finish_with_caches();
+  void watch_caches();
   void make_last_calls(HostId router_client);
 
   [[nodiscard]] bool all_served_but(const RecoveryDuties::Slots& lost) const;
@@ -118,6 +126,9 @@ class Cluster {
   [[nodiscard]] std::string misplaced() const;   // the slots that all_in_place() is waiting for, for messages
   [[nodiscard]] std::string difference() const;  // between copies; empty for none
   [[nodiscard]] bool all_answered() const;
+  // Whether the node has ended, and faults may have cost it its place. The router inside it may still drain.
+  [[nodiscard]] bool is_leaving_replaced(HostId node) const;
+  void judge_exit(HostId host);
   void note_map(const node::Node& node);
   void coordinators_lost();
   void judge_histories(RunReport& report);
@@ -140,6 +151,7 @@ class Cluster {
   bool is_unsharded_ = plan_.unsharded;  // by the newest map that a node has applied
   uint64_t switches_ = 0;
   Hosts hosts_;
+  const Excuses excuses_{world_, hosts_};
   Invariants invariants_;
   LockInvariants lock_invariants_{hosts_, invariants_, notebook_};
   LoadChecker loads_{hosts_};
@@ -148,6 +160,7 @@ class Cluster {
   Parent parent_{world_, hosts_};
   Restarts restarts_{world_, hosts_};
   std::optional<Backups> backups_;
+  std::optional<Caches> caches_;
   HostId recovery_operator_;
   std::string violation_;
 };

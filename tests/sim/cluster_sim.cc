@@ -8,12 +8,14 @@
 // With --rolling the nodes are restarted one by one, and are killed when their grace period ends.
 // With --sick one machine is slow, lossy or stuttering for long, and then recovers or dies.
 // With --zones a link or a zone fails, or all machines are starved of CPU.
+// With --cut-off one machine loses the others for long, while its clients stay connected.
 // With --greedy nothing fails, and clients ask for more than the links and the memory can take.
 // With --upgrade the processes go back and forth between two releases, and then the upgrade is finished.
 // In the other courses, the nodes have logs in every 25th seed, or in all seeds with --logs.
 // With --from-disk they have logs too, and some restarted node has to catch up from its disk.
 // Placement rules move keys in some seeds of every course, or in all seeds with --moves.
 // Clients take backups in every fifth seed, or in all seeds with --backups. --power and --greedy have none.
+// Clients cache keys in every third seed, or in all seeds with --caches. The same two courses have none.
 // With --router-inside the routers of any course run inside nodes, and many reads have to be local.
 // With --unsharded any course begins with `sharding no`, and the checks are stricter until the keys are spread.
 // With --switches the operator of any course switches sharding off and on.
@@ -75,6 +77,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
   if (option == "--greedy") return sim::Scenario::greedy;
   if (option == "--sick") return sim::Scenario::sick;
   if (option == "--zones") return sim::Scenario::zones;
+  if (option == "--cut-off") return sim::Scenario::cut_off;
   return std::nullopt;
 }
 
@@ -82,6 +85,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
 bool* flag_named(std::string_view option, sim::ClusterPlan& plan) {
   if (option == "--logs" || option == "--from-disk") return &plan.logs;
   if (option == "--backups") return &plan.backups;
+  if (option == "--caches") return &plan.caches;
   if (option == "--unsharded") return &plan.unsharded;
   if (option == "--switches") return &plan.switches;
   if (option == "--moves") return &plan.moves_keys;
@@ -157,6 +161,7 @@ struct Total {
     runs.switches += run.switches;
     runs.backups += run.backups;
     runs.failed_backups += run.failed_backups;
+    runs.cached_values += run.cached_values;
     runs.faults.add(run.faults);
     cpu.push_back(millis);
     served_after.push_back(run.served_after);
@@ -184,9 +189,9 @@ std::string summary(const Total& total) {
       runs.ring_changes.of_duty, " after losses, ", runs.loads_compared, " slots from logs compared, ",
       runs.disk_catch_ups, " catch-ups from disk, ", runs.writes_undone, " writes undone, ", runs.revocations,
       " revocations, ", runs.limited_calls_done, " calls of limited users done and ", runs.limited_calls_refused,
-      " refused, ", runs.backups, " backups complete and ", runs.failed_backups, " failed, ", runs.unjudged_keys,
-      " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]), ", most ",
-      std::llround(total.cpu.back()), "; served again after: median ",
+      " refused, ", runs.backups, " backups complete and ", runs.failed_backups, " failed, ", runs.cached_values,
+      " values cached, ", runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ",
+      std::llround(total.cpu[middle]), ", most ", std::llround(total.cpu.back()), "; served again after: median ",
       total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
       total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
       total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
@@ -205,9 +210,9 @@ int main(int argc, char** argv) {
     std::fprintf(stderr,
                  "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--backups] [--logs] [--moves] "
                  "[--router-inside] [--from-disk]\n"
-                 "  [--unsharded] [--switches]\n"
+                 "  [--unsharded] [--switches] [--caches]\n"
                  "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
-                 "   --zones | --power [--episode NAME] [--nodes N]]\n");
+                 "   --cut-off | --zones | --power [--episode NAME] [--nodes N]]\n");
     return 2;
   }
   Total total;
@@ -235,6 +240,10 @@ int main(int argc, char** argv) {
   }
   if (options->needs_disk_catch_ups && total.runs.disk_catch_ups == 0) {
     std::printf("no restarted node has caught up from its disk\n");
+    return 1;
+  }
+  if (options->plan.caches && total.runs.cached_values == 0) {
+    std::printf("no client has cached a value\n");
     return 1;
   }
   if (options->plan.switches && options->seeds > 1 && total.runs.switches == 0) {

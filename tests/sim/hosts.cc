@@ -156,6 +156,7 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
     memory_clients_.push_back(added.front());
   }
   notebook.memory_is_short = notebook.keys_may_go = shape.evicts;
+  notebook.may_be_loading = shape.replies_loading;
   add_operator(shape);
 }
 
@@ -213,6 +214,16 @@ void Hosts::cut_power(size_t machine) {
   }
 }
 
+void Hosts::set_disk_time(HostId host, Micros time) {
+  disk_paces_[host].job_takes = time;
+  world_.note_harm(Harm::disk, host, time > kDiskJobTakes);
+}
+
+void Hosts::stall_disk(HostId host, Micros length) {
+  disk_paces_[host].stalled_until = world_.now() + length;
+  if (length > 0) world_.note_harm_for(Harm::disk, host, length);
+}
+
 Settings Hosts::settings(Role role, const std::string& name, uint16_t port) const {
   Settings settings(role);
   must(settings.set(Setting::name, name));
@@ -227,6 +238,7 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
         settings.set(Setting::request_timeout_ms, concat(shape_.lease + settings.number(Setting::request_timeout_ms))));
   }
   if (role == kRouterRole && !shape_.reads_keep_to_heads) must(settings.set(Setting::read_locality, "0"));
+  if (role == kRouterRole && shape_.replies_loading) must(settings.set(Setting::outage_reply, "loading"));
   if (role == kRouterRole && shape_.splits_mset)
     must(settings.set(Setting::split_commands, concat(settings.text(Setting::split_commands), ",mset")));
   if (role == kRouterRole && shape_.listening_clients > 0) must(settings.set(Setting::notify_keyspace_events, "K$"));

@@ -71,6 +71,7 @@ struct Shape {
   bool saves = false;            // nodes have disks
   bool logs = false;             // nodes write append-only logs; REQUIRES: saves
   bool router_disks = false;     // routers have disks even without `saves`
+  bool replies_loading = false;  // routers have `outage-reply loading`
   bool empty_on_loss = false;
   Millis lease = 0;              // 0: the default
   bool has_peer_secret = false;  // without one, there can be no users
@@ -145,6 +146,9 @@ class Hosts {
     return !nodes_.empty() && nodes_[0] <= host && host <= nodes_.back();
   }
   [[nodiscard]] bool is_coordinator(HostId host) const { return host <= coordinators_.back(); }
+  [[nodiscard]] bool is_server(HostId host) const {
+    return host <= nodes_.back() + routers_.size() - shape_.inner_routers;
+  }
   // Whether the host runs a node with a router inside.
   [[nodiscard]] bool is_pair(HostId host) const { return host < inner_ports_.size() && inner_ports_[host] != 0; }
   [[nodiscard]] uint16_t inner_router_port(HostId host) const { return is_pair(host) ? inner_ports_[host] : 0; }
@@ -188,9 +192,9 @@ class Hosts {
   // Replaces Shape::maxmemory for this node, from its next start on.
   void set_maxmemory(HostId node, uint64_t bytes) { maxmemories_[node] = bytes; }
   // How long each job of the host's disk takes from now on, on average.
-  void set_disk_time(HostId host, Micros time = kDiskJobTakes) { disk_paces_[host].job_takes = time; }
+  void set_disk_time(HostId host, Micros time = kDiskJobTakes);
   // The jobs that the host's disk gets from now on wait until this time has passed.
-  void stall_disk(HostId host, Micros length) { disk_paces_[host].stalled_until = world_.now() + length; }
+  void stall_disk(HostId host, Micros length);
 
  private:
   // Hosts of one kind: "n1", "n2", ... on ports that follow each other.

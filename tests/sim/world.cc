@@ -174,6 +174,7 @@ void World::start(HostId id) {
   Host& host = hosts_[id];
   ASSERT(host.process == nullptr, "a host runs one process at a time");
   sweep();
+  note_harm(Harm::down, id, false);
   ++host.life;
   host.listening.clear();
   host.paused_until = host.stall = 0;
@@ -197,6 +198,8 @@ void World::kill(HostId id) {
   if (host.process == nullptr) return;
   say(host.name, "is killed");
   if (before_kill) before_kill(id);
+  note_harm(Harm::stopping, id, false);
+  note_harm(Harm::down, id, true);
   const uint64_t life = host.life;
   host.process.reset();
   host.listening.clear();
@@ -215,6 +218,7 @@ void World::kill(HostId id) {
 void World::request_stop(HostId id) {
   if (hosts_[id].process == nullptr) return;
   say(hosts_[id].name, "is asked to end");
+  note_harm(Harm::stopping, id, true);
   hosts_[id].process->request_stop(local_now(id));
   schedule_turn(id, now_);
 }
@@ -224,6 +228,7 @@ void World::wake(HostId id) { schedule_turn(id, now_); }
 void World::pause(HostId id, Micros length) {
   if (hosts_[id].process == nullptr) return;
   say(hosts_[id].name, concat("is paused for ", length / kMicrosPerMilli, " ms"));
+  note_harm_for(Harm::frozen, id, length);
   hosts_[id].paused_until = std::max(hosts_[id].paused_until, now_ + length);
   schedule_turn(id, hosts_[id].paused_until);
 }
@@ -237,17 +242,25 @@ void World::stall(HostId id, Micros length) {
 void World::slow(HostId id, uint32_t factor) {
   say(hosts_[id].name, concat("is slowed by ", factor));
   hosts_[id].slowed = factor;
+  note_harm(Harm::frozen, id, factor > 1);
 }
 
 void World::cut(HostId from, HostId to, bool cut) {
   paths_[{from, to}].is_cut = cut;
+  record_.set(Harm::network, from, to, cut, now_);
   if (verbose_) say(hosts_[from].name, concat(cut ? "is cut from " : "is joined again to ", hosts_[to].name));
   if (!cut) resume_streams(from, to);
 }
 
 void World::drop_large_packets(HostId from, HostId to, bool drops) {
   paths_[{from, to}].drops_large = drops;
+  record_.set(Harm::network, from, to, drops, now_);
   if (!drops) resume_streams(from, to);
+}
+
+void World::delay_path(HostId from, HostId to, Micros delay) {
+  paths_[{from, to}].delay = delay;
+  record_.set(Harm::network, from, to, delay > 0, now_);
 }
 
 void World::resume_streams(HostId from, HostId to) {
@@ -266,6 +279,7 @@ void World::resume_streams(HostId from, HostId to) {
 }
 
 void World::heal_all() {
+  record_.end_all(Harm::network, now_);
   for (const auto& [way, faults] : std::exchange(paths_, {})) {
     if (faults.is_cut || faults.drops_large) cut(way.first, way.second, false);
   }
@@ -382,6 +396,8 @@ bool World::at_rest() const {
 void World::break_stream(uint64_t stream) {
   counts_.add(Fault::stream_broken);
   streams_[stream].broken = true;
+  const End* const ends = streams_[stream].ends;
+  record_.add({Harm::network, ends[0].host, ends[1].host, now_, now_ + kBreakNoticedWithin});
   for (int side = 0; side < 2; ++side) {
     at(now_ + static_cast<Micros>(random_.below(kBreakNoticedWithin)), [this, stream, side] {
       const auto state = streams_.find(stream);
@@ -404,6 +420,7 @@ void World::deliver_late(uint64_t stream, int from_side, std::string bytes) {
   event(from.host, {NetEvent::Kind::closed, conn_of(stream, from_side)});
   const Micros late = kLateLeast + static_cast<Micros>(random_.below(kLateMost - kLateLeast));
   to.last_arrival = std::max(to.last_arrival + 1, now_ + late);
+  record_.add({Harm::network, from.host, to.host, now_, to.last_arrival});
   const int side = 1 - from_side;
   at(to.last_arrival,
      [this, stream, side, bytes = std::move(bytes)]() mutable { deliver(stream, side, std::move(bytes)); });
@@ -500,12 +517,13 @@ void World::turn(HostId id) {
 
 Micros World::cost_of_turn(HostId id) {
   Host& host = hosts_[id];
-  Micros cost = std::exchange(host.stall, 0);
+  Micros cost = std::exchange(host.stall, 0) + (turn_cost ? turn_cost(id) : 0);
+  if (cost > 0) note_harm_for(Harm::frozen, id, cost);
   if (host.slowed > 1) {
     const Micros takes = kTurnTakesLeast + static_cast<Micros>(random_.below(kTurnTakesMost - kTurnTakesLeast));
     cost += takes * host.slowed;
   }
-  return turn_cost ? cost + turn_cost(id) : cost;
+  return cost;
 }
 
 void World::send_written(HostId id, Micros leaves) {

@@ -29,10 +29,9 @@
 #include "base/world/process.h"
 #include "base/world/transport.h"
 #include "tests/sim/faults/fault.h"
+#include "tests/sim/faults/fault_record.h"
 
 namespace chainring::sim {
-
-using HostId = size_t;
 
 inline constexpr size_t kPacketBytesMax = 1400;  // on a path that drops large packets
 
@@ -120,8 +119,8 @@ class World {
   // Acts like a wrong MTU in one direction. A stream stalls at the first turn that writes more than kPacketBytesMax
   // to it. Other streams continue, and new ones are established.
   void drop_large_packets(HostId from, HostId to, bool drops);
-  void delay_path(HostId from, HostId to, Micros delay) { paths_[{from, to}].delay = delay; }  // one direction
-  void heal_all();  // ends these three faults on all paths
+  void delay_path(HostId from, HostId to, Micros delay);  // one direction
+  void heal_all();                                        // ends these three faults on all paths
   // Each direction of a stream then holds about `bytes` that the receiver has not read, and the rest waits at the
   // sender. With 0, as at first, it holds any amount. REQUIRES: no stream exists yet.
   void limit_sockets(size_t bytes) { socket_bytes_ = bytes; }
@@ -157,6 +156,10 @@ class World {
   [[nodiscard]] Micros between(Millis least, Millis most);  // a random duration; REQUIRES: least < most
   NetworkFaults& faults() { return faults_; }
   FaultCounts& counts() { return counts_; }
+  [[nodiscard]] const FaultRecord& record() const { return record_; }
+  // The world records its own faults. These two are for the others, such as those of disks.
+  void note_harm(Harm harm, HostId host, bool lasts) { record_.set(harm, host, host, lasts, now_); }
+  void note_harm_for(Harm harm, HostId host, Micros length) { record_.add({harm, host, host, now_, now_ + length}); }
   std::function<void(HostId)> after_turn;
   // Called just before and just after the process's own code runs in a turn.
   std::function<void(HostId)> code_begins, code_ended;
@@ -285,6 +288,7 @@ class World {
   size_t socket_bytes_ = 0;
   NetworkFaults faults_;
   FaultCounts counts_;
+  FaultRecord record_;
   std::map<std::string, QuietLog> role_logs_;
   std::vector<Host> hosts_;
   std::unordered_map<uint64_t, Stream> streams_;  // walked by stream_ids(), so that a seed always plays the same

@@ -32,7 +32,7 @@ const std::vector<std::string> kLong = {"{key1}long0", "{key1}long1"};  // in on
 const std::vector<std::string> kSlow = {"slow"};
 const std::vector<std::string> kLockStrings = {"lock:plain"};
 // These say that the command did not run, or that nobody knows. Other errors are what the command answers.
-constexpr std::string_view kErrorsOfTheCluster[] = {"CLUSTERDOWN", "TIMEOUT", "MOVED", "TRYAGAIN", "OOM"};
+constexpr std::string_view kErrorsOfTheCluster[] = {"CLUSTERDOWN", "TIMEOUT", "MOVED", "TRYAGAIN", "OOM", "LOADING"};
 constexpr std::string_view kLockPrefix = "lock:";
 
 bool is_one_of(const std::vector<std::string>& keys, const std::string& key) {
@@ -284,6 +284,11 @@ std::vector<std::string> Calls::words(const Operation& operation) {
 }
 
 // Scripts and transactions have words of their own before it.
+bool says_outage(std::string_view error, const Notebook& notebook) {
+  const auto has = [error](std::string_view word) { return error.find(word) != std::string_view::npos; };
+  return has("CLUSTERDOWN") || has("TIMEOUT") || has("TRYAGAIN") || (notebook.may_be_loading && has("LOADING"));
+}
+
 bool says_out_of_memory(std::string_view error) {
   return error.find("OOM command not allowed") != std::string_view::npos;
 }

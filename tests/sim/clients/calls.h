@@ -51,9 +51,10 @@ enum class Sharding : uint8_t { always, never, sometimes };
 // The record that all clients and operators of a world write to. Times are the world's, not a process's.
 struct Notebook {
   // Calls that a router gave up before their timeout. That is allowed only when the leases of two members lapsed
-  // [short-turns].
+  // [short-turns], or when it has lost its cluster.
   struct GivenUp {
     Micros called = 0, answered = 0;
+    uint16_t router = 0;  // its port
     std::string what;
   };
   std::vector<Operation> operations;
@@ -113,7 +114,7 @@ struct Notebook {
   uint16_t failing_router = 0;
   std::set<std::pair<size_t, Micros>> at_failing_router;  // the calls that were open there: by whom, and since when
   bool mixes_messages = true;                             // the cluster version keeps a channel in order across slots
-  std::map<uint16_t, Micros> drained_until;  // by port: the last turn of an inner router in a graceful stop
+  std::map<uint16_t, Micros> drained_until;  // by port: the last turn of an inner router that had a reason to stop
   std::vector<SlotLoss> lost_slots;
   std::vector<Loss> lost_locks;
   std::vector<std::string> complaints;  // replies that no client should ever see
@@ -121,7 +122,8 @@ struct Notebook {
   // Some node has less memory than it uses, now and then. Where that is so at all, keys may go at any time.
   bool memory_is_short = false;
   bool keys_may_go = false;
-  bool keys_move = false;  // by kMovingRules, or because sharding is switched
+  bool may_be_loading = false;  // the routers have `outage-reply loading`
+  bool keys_move = false;       // by kMovingRules, or because sharding is switched
   Sharding sharding = Sharding::always;
   bool rules_change = false;  // in the newest map
   // For calls from this time on, every error of a router is a complaint.
@@ -162,6 +164,8 @@ void doubt_undecided_msets(Notebook& notebook);
 // Whether the reply, or one within it, refuses a command for lack of memory.
 [[nodiscard]] bool says_out_of_memory(const protocol::ReplyValue& reply);
 [[nodiscard]] bool says_out_of_memory(std::string_view error);
+// Whether this is one of the errors by which a router reports an outage.
+[[nodiscard]] bool says_outage(std::string_view error, const Notebook& notebook);
 
 class Calls {
  public:

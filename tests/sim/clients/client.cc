@@ -572,12 +572,14 @@ void Client::note_given_up(const Open& open) {
 bool Client::is_known_error(const Open& open, const protocol::ReplyValue& reply) {
   if (reply.kind != Kind::error || open.called >= notebook_.no_errors_from) return false;
   if (notebook_.keys_may_go && says_out_of_memory(reply)) return true;
-  if (!reply.text.starts_with("CLUSTERDOWN") && !reply.text.starts_with("TIMEOUT")) return false;
+  const bool has_not_run = reply.text.starts_with(notebook_.may_be_loading ? "LOADING" : "CLUSTERDOWN");
+  if (!has_not_run && !reply.text.starts_with("TIMEOUT")) return false;
   // A command on several slots may be a transaction. Its node aborts it after three quarters of the timeout, so that
   // the router still learns the outcome [abort-is-told].
-  const bool may_be_aborted = open.what == Open::What::legs && reply.text.starts_with("CLUSTERDOWN");
+  const bool may_be_aborted = open.what == Open::What::legs && has_not_run;
   if (world_time_ - open.called < (may_be_aborted ? kGivenUpAfter / 4 * 3 : kGivenUpAfter)) {
-    notebook_.given_up_early.push_back({open.called, world_time_, concat("client ", plan_.id, ": ", reply.text)});
+    notebook_.given_up_early.push_back(
+        {open.called, world_time_, plan_.routers[router_].port, concat("client ", plan_.id, ": ", reply.text)});
   }
   return true;
 }

@@ -87,9 +87,7 @@ void RouterClient::set_up(const Command& command) {
 
 bool RouterClient::accepts(const protocol::ReplyValue& error) {
   ++notebook_.errors;
-  const bool allowed = error.text.find("CLUSTERDOWN") != std::string::npos || is_unknown(error) ||
-                       error.text.find("TRYAGAIN") != std::string::npos;
-  if (allowed && asked_at_ < notebook_.no_errors_from) return true;
+  if (says_outage(error.text, notebook_) && asked_at_ < notebook_.no_errors_from) return true;
   notebook_.complaints.push_back(concat("client ", plan_.id, " at ", world_time_, ": ", error.text));
   return false;
 }

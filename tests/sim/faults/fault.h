@@ -56,6 +56,7 @@ enum class Fault : uint8_t {
   router_isolated,        // from all processes, but not from its clients
   server_cut_from_peers,  // the same for a node or coordinator
   leader_killed,
+  machine_cut_off,  // for long, from the other machines, but not from its clients
   count_,
 };
 inline constexpr size_t kFaultKinds = static_cast<size_t>(Fault::count_);
@@ -104,7 +105,8 @@ inline constexpr std::array<std::string_view, kFaultKinds> kFaultNames = {"strea
                                                                           "router cut from coordinators",
                                                                           "router isolated",
                                                                           "server cut from peers",
-                                                                          "leader killed"};
+                                                                          "leader killed",
+                                                                          "machine cut off"};
 
 class FaultCounts {
  public:

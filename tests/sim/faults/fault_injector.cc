@@ -347,6 +347,7 @@ bool FaultInjector::copy_name() {
   if (!world_.running(node) || world_.running(hosts_.second_node()) || !may_lose(node)) return false;
   const Micros length = kSecondNodeLeast + up_to(kFaultMost);
   disturb(node, length);
+  world_.note_harm_for(Harm::namesake, node, length);
   copied_names_.insert(node);
   hosts_.name_second_node(node);
   world_.start(hosts_.second_node());

@@ -187,9 +187,8 @@ void Outage::break_machines() {
 
 // A large move of keys excuses a slow host, but for a minute at most [load-is-no-fault].
 void Outage::outwait_move() {
-  if (!cluster_.notebook_.keys_move) return;
-  if (ask(healthy_router(), {{"RING", "STATUS", "JSON"}}).text.find("surge of traffic") != std::string::npos)
-    watch_for(coordinator::kTroubleCountsFor);
+  const size_t slow_machines = kind_ == Kind::slow_zone ? affected_.size() : 1;
+  if (cluster_.notebook_.keys_move && machines_out().size() < slow_machines) watch_for(coordinator::kTroubleCountsFor);
 }
 
 void Outage::kill_other_end() {

@@ -127,7 +127,10 @@ void Restarts::kill_unless_needed(HostId node) {
 void Restarts::hurt_while_stopping(HostId node) {
   if (!world_.running(node) || hosts_.leader() == nullptr || !hosts_.leader()->state().ring().stopped()) return;
   if (!keep_one(hosts_.leader()->state().ring().ranges(), running_beside(node))) return;
-  if (world_.random().percent(50)) return hosts_.disk_of(node).cut_power_after(world_.random().below(100));
+  if (world_.random().percent(50)) {
+    world_.note_harm_for(Harm::disk, node, 0);
+    return hosts_.disk_of(node).cut_power_after(world_.random().below(100));
+  }
   kill(node);
   world_.counts().add(Fault::node_killed);
 }

@@ -57,7 +57,7 @@ void Rollouts::run() {
   cluster_.duties_.leave_lost_slots(true);
   cluster_.fault_injector_.begin(FaultInjector::Mix::none);
   cluster_.run_for(kMicrosPerSecond / 2);  // the clients write their first keys
-  const bool is_careful = world_.random().percent(50);
+  is_careful_ = world_.random().percent(50);
   const auto all_are_ready = [this] {
     return std::ranges::all_of(hosts_.nodes(), [this](HostId node) { return is_ready(node); });
   };
@@ -65,7 +65,7 @@ void Rollouts::run() {
   for (const HostId node : hosts_.nodes()) {
     cluster_.notebook_.failing_router = hosts_.inner_router_port(node);
     restart({node});
-    if (is_careful) {
+    if (is_careful_) {
       wait(kRolloutStepWithin, "a node was restarted, and some node does not become ready", all_are_ready);
     } else {
       wait(kRolloutStepWithin, "a restarted node does not become healthy", [&] { return is_healthy(node); });
@@ -132,7 +132,7 @@ void Rollouts::note_complete_members(HostId coordinator) {
   // A careless rollout may stop the last copy of a slot, and messages are only in memory [gap-closes].
   // Without a leader at that time, the slot gets its seal only after the routers have heard that its members are gone.
   const auto has_exited = [&](const protocol::TableRange& range) { return ring.members().all_gone(range.chain); };
-  if (!ring.table().seals.empty() || std::ranges::any_of(ring.ranges(), has_exited))
+  if (!is_careful_ && (!ring.table().seals.empty() || std::ranges::any_of(ring.ranges(), has_exited)))
     cluster_.notebook_.subscribers_stay = false;
   if (ring.ranges().empty() || ring.target_revision() != ring.placement_revision()) return;
   std::map<MemberId, bool> has_all;

@@ -43,6 +43,7 @@ class Rollouts {
   Hosts& hosts_;
   const std::function<void(HostId)> after_turn_;  // the cluster's own
   const bool has_faults_;
+  bool is_careful_ = true;  // each restart waits until all nodes are ready
   Micros fault_at_ = 0;
   std::set<HostId> restarted_;
   std::set<MemberId> complete_;                  // members that have had all slots of a current target

@@ -51,6 +51,7 @@ void Sickness::run() {
   }
   delay_ = kind_ == Kind::distance ? world_.between(1, 4) : world_.between(50, 90);
   world_.extra_delay = [this](HostId from, HostId to, size_t bytes) { return lateness(from, to, bytes); };
+  for (const HostId host : hosts_.on_machine(sick_)) world_.note_harm(Harm::network, host, true);
   world_.say("sickness", concat("kind ", static_cast<int>(kind_), " begins at machine ", sick_ + 1));
   suffer();
   if (kind_ >= Kind::two_pauses || world_.random().percent(50)) die();
@@ -177,7 +178,8 @@ void Sickness::check_data() {
     Fullest& fullest = fullest_[host];
     if (slots >= fullest.slots) fullest = {slots, era};
     // Nodes that are short of memory drop their kept copies. So do those that have missed the end of a move of keys.
-    if (2 * slots < fullest.slots && !hosts_.shape().evicts && era == fullest.era)
+    const bool has_met_move = cluster_.notebook_.keys_move && era != fullest.era;
+    if (2 * slots < fullest.slots && !hosts_.shape().evicts && !has_met_move)
       cluster_.violate(concat(world_.name(host), " is healthy, and has deleted its data"));
   }
 }

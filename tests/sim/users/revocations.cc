@@ -54,18 +54,15 @@ Revocations::Revocations(Cluster& cluster)
       before_kill_(world_.before_kill) {
   world_.after_turn = [this](HostId host) {
     after_turn_(host);
-    if (hosts_.is_node(host)) note_writes(host, false);
+    if (!hosts_.is_node(host)) return;
+    note_writes(host, false);
+    // A node that has been replaced closes its clients. Its process lives on while the router in it drains.
+    if (cluster_.is_leaving_replaced(host) && replaced_.insert(host).second) note_death(host);
   };
   world_.before_kill = [this](HostId host) {
     before_kill_(host);
     replaced_.erase(host);
-    history_.deaths.push_back({world_.port(host), world_.now()});
-    if (hosts_.is_pair(host)) history_.deaths.push_back({hosts_.inner_router_port(host), world_.now()});
-  };
-  world_.on_log = [this](std::string_view who, std::string_view what) {
-    for (const Endpoint& server : hosts_.endpoints()) {
-      if (server.name == who) note_log(server, what);
-    }
+    note_death(host);
   };
 }
 
@@ -73,7 +70,6 @@ Revocations::~Revocations() {
   for (const HostId host : own_hosts_) world_.kill(host);
   world_.after_turn = after_turn_;
   world_.before_kill = before_kill_;
-  world_.on_log = nullptr;
 }
 
 void Revocations::run(RunReport& report) {
@@ -100,6 +96,7 @@ void Revocations::run(RunReport& report) {
   cluster_.run_for(kLeftoversRunWithin);
 
   for (const HostId node : hosts_.nodes()) note_writes(node, true);
+  apply_excuses();
   cluster_.violate(history_.judge());
   if (!has_all_faults) cluster_.violate(history_.judge_closings());
   report.revocations = acknowledged();
@@ -161,14 +158,21 @@ void Revocations::aim_faults(Micros revocation_at) {
   }
 }
 
-// A node that has been replaced closes its clients. Its process lives on while the router in it drains.
-void Revocations::note_log(const Endpoint& server, std::string_view what) {
-  const auto says = [what](std::string_view text) { return what.find(text) != std::string_view::npos; };
-  if (says("subscribers that may have missed messages")) history_.gaps.push_back({server.port, world_.now()});
-  const bool is_replaced = says("has been replaced; exiting");
-  if (is_replaced) replaced_.insert(server.host);
-  if (is_replaced || (replaced_.contains(server.host) && what.starts_with("stopping:")))
-    history_.deaths.push_back({server.port, world_.now()});
+void Revocations::note_death(HostId host) {
+  history_.deaths.push_back({world_.port(host), world_.now()});
+  if (hosts_.is_pair(host)) history_.deaths.push_back({hosts_.inner_router_port(host), world_.now()});
+}
+
+void Revocations::apply_excuses() {
+  const Excuses& excuses = cluster_.excuses_;
+  const std::vector<Endpoint> servers = hosts_.endpoints();
+  for (RightsHistory::Closing& closing : history_.closings) {
+    const HostId host = std::ranges::find(servers, closing.port, &Endpoint::port)->host;
+    closing.is_due_to_fault = closing.listened && excuses.may_have_gap(host, closing.at);
+  }
+  for (RightsHistory::Call& call : history_.calls) {
+    if (call.failed_in_script) call.failed_in_script = excuses.nodes_hit(call.called, call.refused) > 0;
+  }
 }
 
 // New marks are at the end of a value. So the search after a turn stops at the first mark that is known.

@@ -34,7 +34,8 @@ class Revocations {
   void add_client(const Account& account, const Endpoint& server, Habit habit);
   void start(const std::string& name, World::Factory factory);
   void aim_faults(Micros revocation_at);
-  void note_log(const Endpoint& server, std::string_view what);
+  void note_death(HostId host);
+  void apply_excuses();
   void note_writes(HostId node, bool are_final);
   [[nodiscard]] HostId any(const std::vector<HostId>& hosts) { return hosts[world_.random().below(hosts.size())]; }
   [[nodiscard]] uint64_t acknowledged() const;

@@ -72,7 +72,7 @@ std::string RightsHistory::judge_closings() const {
     const auto ended_it = [&](const Death& death) {
       return death.port == closing.port && closing.dialled <= death.at && death.at <= closing.at;
     };
-    if (closing.listened && std::ranges::any_of(gaps, ended_it)) continue;
+    if (closing.is_due_to_fault) continue;
     const RightSet rights = closing.listened ? RightSet{Right::channels} : RightSet();
     if (std::ranges::any_of(deaths, ended_it) || may_have_lost(*this, closing.user, rights, closing.at)) continue;
     return concat("the process at port ", closing.port, " closed a connection of ", closing.user, " at ", closing.at,

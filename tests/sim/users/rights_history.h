@@ -50,7 +50,7 @@ struct RightsHistory {
     // Its write is in a node's memory at the end of the turn in which it begins. That is not so for a transaction over
     // several slots, which may begin before an OK and take effect after it.
     bool writes_at_once = false;
-    // The refusal came from within its script. A new head runs a script again if the first run was rolled back.
+    // The refusal came from within its script. A new head runs a script again if a fault has rolled it back.
     bool failed_in_script = false;
     Micros called = 0;
     Micros done = kNever;     // when its client got a result
@@ -72,6 +72,7 @@ struct RightsHistory {
     bool listened = false;
     Micros dialled = 0;
     Micros at = 0;
+    bool is_due_to_fault = false;  // a fault of the world explains it
   };
   struct Death {
     uint16_t port = 0;
@@ -88,7 +89,6 @@ struct RightsHistory {
   std::vector<Hearing> hearings;
   std::vector<Closing> closings;
   std::vector<Death> deaths;
-  std::vector<Death> gaps;  // a process has logged that it closed subscribers [gap-closes]
 };
 
 }  // namespace chainring::sim
