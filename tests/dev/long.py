@@ -23,7 +23,8 @@ from steps import ROOT, Record, digest_of_sources
 # The simulators' options, and as many seeds as take a few minutes. Each round runs all of them with other seeds.
 SIMULATIONS = (("raft", 5000), ("cluster", 200), ("cluster --calm", 100), ("cluster --failure", 100),
                ("cluster --restart", 60), ("cluster --users", 40), ("cluster --rolling", 10), ("cluster --power", 10),
-               ("cluster --sick", 48), ("cluster --zones", 20), ("cluster --upgrade", 20), ("cluster --greedy", 16))
+               ("cluster --sick", 48), ("cluster --zones", 20), ("cluster --upgrade", 20), ("cluster --greedy", 16),
+               ("cluster --cut-off", 40))
 WITH_PAIRS = tuple((f"{options} --router-inside", seeds // 2) for options, seeds in SIMULATIONS if options != "raft")
 UNSHARDED = tuple((f"{options} {way}", max(4, seeds // 4)) for options, seeds in SIMULATIONS if options != "raft"
                   for way in ("--unsharded", "--unsharded --router-inside", "--switches"))

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <utility>
 
 #include "base/text.h"
 #include "node/node.h"
@@ -82,12 +83,14 @@ void CutOff::run() {
   const std::vector<Waiter> late = start_waiters(machine_);
   cluster_.run_for(kOutageToldWithin - late_after);
   check_told(early);
+  if (was_master && !caller(worker).closed())
+    note(concat("the Sentinels had named r", machine_ + 1, ". It is cut off, and keeps its clients"));
+  check_health_commands();
   cluster_.run_for(std::max(late_after, kCachesFillWithin));
   check_told(late);
-  check_health_commands();
-  if (was_master && !caller(worker).closed())
-    cluster_.violate(concat("the Sentinels had named r", machine_ + 1, ". It is cut off, and keeps its clients"));
   check_still_waiting(elsewhere);
+  if (!cluster_.violation_.empty()) findings_.push_back(cluster_.violation_);
+  cluster_.violation_ = join_with("\n", findings_);
 
   for (const HostId host : callers_) world_.kill(host);
   cluster_.fault_injector_.end();
@@ -145,16 +148,16 @@ void CutOff::check_told(const std::vector<Waiter>& waiters) {
     if (!caller(waiter.host).closed() && !has_error(caller(waiter.host))) untold.push_back(waiter.what);
   }
   if (untold.empty()) return;
-  cluster_.violate(concat("a machine is cut off, and these clients have got neither an error nor a close by ",
-                          world_.now(), ": ", join_with("; ", untold)));
+  note(concat("a machine is cut off, and these clients have got neither an error nor a close by ", world_.now(), ": ",
+              join_with("; ", untold)));
 }
 
 void CutOff::check_still_waiting(const std::vector<Waiter>& waiters) {
   for (const Waiter& waiter : waiters) {
     const PipelineCaller& client = caller(waiter.host);
     if (!client.closed() && !has_error(client) && client.reply().has_value() == waiter.is_subscriber) continue;
-    cluster_.violate(concat("a router has its cluster, and does not keep ", waiter.what, " waiting: ",
-                            client.closed() ? "it is closed" : client.reply().value_or(protocol::ReplyValue()).text));
+    note(concat("a router has its cluster, and does not keep ", waiter.what,
+                " waiting: ", client.closed() ? "it is closed" : client.reply().value_or(protocol::ReplyValue()).text));
   }
 }
 
@@ -163,11 +166,16 @@ void CutOff::check_health_commands() {
   const std::string ping = ask(machine_, {"PING"}).text;
   const bool says_loading = ask(machine_, {"INFO", "persistence"}).text.find("\nloading:1") != std::string::npos;
   if (is_loading && (!ping.starts_with("LOADING") || !says_loading)) {
-    cluster_.violate(concat("r", machine_ + 1, " is cut off with `outage-reply loading`. PING gets ", ping,
-                            ", and INFO says loading:", says_loading ? 1 : 0));
+    note(concat("r", machine_ + 1, " is cut off with `outage-reply loading`. PING gets ", ping,
+                ", and INFO says loading:", says_loading ? 1 : 0));
   }
   if (const std::string other = ask((machine_ + 1) % kCutOffMachines, {"PING"}).text; other != "PONG")
-    cluster_.violate(concat("a router has its cluster, and PING gets ", other));
+    note(concat("a router has its cluster, and PING gets ", other));
+}
+
+// After a violation the run has stopped, so nothing follows from what the clients have got.
+void CutOff::note(std::string finding) {
+  if (cluster_.violation_.empty()) findings_.push_back(std::move(finding));
 }
 
 HostId CutOff::call(size_t router, const std::vector<Command>& commands) {

@@ -45,6 +45,7 @@ class CutOff {
   void check_told(const std::vector<Waiter>& waiters);
   void check_still_waiting(const std::vector<Waiter>& waiters);
   void check_health_commands();
+  void note(std::string finding);
   HostId call(size_t router, const std::vector<Command>& commands);  // by a new client
   protocol::ReplyValue ask(size_t router, const Command& command);
   [[nodiscard]] const PipelineCaller& caller(HostId host) const;
@@ -54,6 +55,7 @@ class CutOff {
   Hosts& hosts_;
   size_t machine_ = 0;  // that is cut off; its router has the same number
   std::vector<HostId> callers_;
+  std::vector<std::string> findings_;  // they are reported together, because they often have one cause
 };
 
 }  // namespace chainring::sim
