@@ -61,7 +61,7 @@ class Operator final : public Process {
   void move_keys(bool moves) { moves_keys_ = moves; }
   // What it has asked for so far, whatever the replies were.
   [[nodiscard]] bool has_added_node() const { return has_added_node_; }
-  [[nodiscard]] bool has_lowered_copies() const { return has_lowered_copies_; }
+  [[nodiscard]] bool has_lowered_copies() const { return has_lowered_copies_; }  // or has removed a node
 
  private:
   void dial(Now now);

@@ -16,6 +16,7 @@ constexpr size_t kCutOffMachines = 3;
 constexpr Micros kCachesFillWithin = 2 * kMicrosPerSecond;
 constexpr Millis kLateWaitersAfterMost = 6000;
 constexpr size_t kAskedAgainMost = 3;
+constexpr const char* kSentinelClient = "Sentinel client";
 constexpr const char* kForLong = "600000";  // milliseconds
 
 // Nothing ever ends these waits, because nobody adds to the keys or releases the lock.
@@ -72,7 +73,7 @@ void CutOff::run() {
   if (hosts_.shape().flushes) cluster_.run_for(kCachesFillWithin);
   const std::vector<Waiter> early = start_waiters(machine_);
   const std::vector<Waiter> elsewhere = start_waiters((machine_ + 1) % kCutOffMachines);
-  const HostId worker = call(machine_, {{"RPOP", "idle:a"}, {"BRPOP", "idle:a", "0"}});
+  const HostId worker = call(machine_, {{"RPOP", "idle:a"}, {"BRPOP", "idle:a", "0"}}, kSentinelClient);
   const bool was_master = named_master() == machine_;
   cluster_.run_for(kMicrosPerSecond / 2);
   check_still_waiting(early);
@@ -84,7 +85,7 @@ void CutOff::run() {
   cluster_.run_for(kOutageToldWithin - late_after);
   check_told(early);
   if (was_master && !caller(worker).closed())
-    note(concat("the Sentinels had named r", machine_ + 1, ". It is cut off, and keeps its clients"));
+    note(concat("the Sentinels had named r", machine_ + 1, ". It is cut off, and keeps their client"));
   check_health_commands();
   cluster_.run_for(std::max(late_after, kCachesFillWithin));
   check_told(late);
@@ -112,7 +113,7 @@ size_t CutOff::choose_machine() {
 }
 
 size_t CutOff::named_master() {
-  const protocol::ReplyValue master = ask(0, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"});
+  const protocol::ReplyValue master = ask(0, {"SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster"}, kSentinelClient);
   for (size_t router = 0; router < kCutOffMachines; ++router) {
     if (!master.items.empty() && master.items.back().text == concat(hosts_.router_port(router))) return router;
   }
@@ -178,19 +179,19 @@ void CutOff::note(std::string finding) {
   if (cluster_.violation_.empty()) findings_.push_back(std::move(finding));
 }
 
-HostId CutOff::call(size_t router, const std::vector<Command>& commands) {
+HostId CutOff::call(size_t router, const std::vector<Command>& commands, const std::string& address) {
   const auto make = [](Transport& transport, Random&, Log&) { return std::make_unique<PipelineCaller>(transport); };
-  const HostId host = callers_.emplace_back(world_.add_host(concat("caller ", callers_.size()), 0, make, 0));
+  const HostId host = callers_.emplace_back(world_.add_host(address, 0, make, 0));
   world_.start(host);
   static_cast<PipelineCaller&>(*world_.process(host)).call(hosts_.router_port(router), commands);
   return host;
 }
 
 // A router that is cut off may disconnect any client.
-protocol::ReplyValue CutOff::ask(size_t router, const Command& command) {
+protocol::ReplyValue CutOff::ask(size_t router, const Command& command, const std::string& address) {
   const std::string unanswered = concat("r", router + 1, " does not answer ", command.front());
   for (size_t tries = 0; tries < kAskedAgainMost; ++tries) {
-    const PipelineCaller& client = caller(call(router, {command}));
+    const PipelineCaller& client = caller(call(router, {command}, address));
     cluster_.wait(kOutageToldWithin, unanswered, [&] { return client.reply() || client.closed(); });
     if (client.reply()) return *client.reply();
   }

@@ -4,7 +4,7 @@
 // - Its blocked clients get an error or are closed, and its subscribers are closed, also those that come later.
 // - Its caches keep no stale value (caches/caches.h).
 // - With `outage-reply loading`, it answers PING and INFO as a loading Redis does.
-// - If the Sentinels had named it, it disconnects its clients.
+// - If the Sentinels had named it, it disconnects the client that had asked them.
 // - The blocked clients and the subscribers of the other machines go on waiting [only-a-pause].
 //
 // Thread-safety: none. The cluster is not owned and outlives it.
@@ -46,8 +46,9 @@ class CutOff {
   void check_still_waiting(const std::vector<Waiter>& waiters);
   void check_health_commands();
   void note(std::string finding);
-  HostId call(size_t router, const std::vector<Command>& commands);  // by a new client
-  protocol::ReplyValue ask(size_t router, const Command& command);
+  // Each call is made by a new client. Routers see `address` as its IP address.
+  HostId call(size_t router, const std::vector<Command>& commands, const std::string& address = "application");
+  protocol::ReplyValue ask(size_t router, const Command& command, const std::string& address = "application");
   [[nodiscard]] const PipelineCaller& caller(HostId host) const;
 
   Cluster& cluster_;
