@@ -9,7 +9,6 @@ namespace chainring::session {
 namespace {
 
 constexpr std::string_view kUnknownToHead = "a node served slots without knowing of the subscriptions";
-constexpr std::string_view kNothingIsKept = "a node was lost before the upgrade of the cluster was finished";
 
 // A crash during a delivery is blamed on the command that publishes this message [router-crash-once].
 struct BlamedMessage {
@@ -52,6 +51,7 @@ std::optional<protocol::Published> ListenerLinks::on_frame(ConnId link, const pr
     subscriptions_.deliver(*published);
     return published;
   }
+  if (broadcasts_.on_frame(link, frame)) return std::nullopt;
   if (frame.type == FrameType::listeners_known) {
     if (const auto known = frame.read<protocol::ListenersKnown>()) on_known(link, known->version);
   } else if (frame.type == FrameType::listeners_missed) {
@@ -103,6 +103,7 @@ void ListenerLinks::change(const protocol::Listeners& changes, Micros now, Micro
   version_ = changes.version;
   if (known_here > now) known_here_.emplace_back(changes.version, known_here);
   for (const auto& [id, node] : nodes_) tell(node.link, changes);
+  broadcasts_.change(changes, now);
 }
 
 void ListenerLinks::delay(uint64_t version, Micros until) {
@@ -111,11 +112,10 @@ void ListenerLinks::delay(uint64_t version, Micros until) {
   at->second = std::max(at->second, until);
 }
 
-// A node that keeps messages has said before whether it has missed anything.
+// The node has said before whether it has missed anything.
 void ListenerLinks::on_known(ConnId link, uint64_t version) {
   for (auto& [id, node] : nodes_) {
     if (node.link != link) continue;
-    if (!nodes_keep_messages()) close_unknown_to(node);
     node.known = std::max(node.known, version);
     node.has_answered = true;
     node.may_have_missed = node.is_given_up = false;
@@ -132,7 +132,7 @@ void ListenerLinks::on_missed(ConnId link, const protocol::ListenersMissed& miss
 }
 
 void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
-                           const std::function<ConnId(MemberId)>& link_to, Micros now) {
+                           const std::function<ConnId(MemberId)>& link_to, ConnId leader, Micros now) {
   send_confirmations(now);
   due_at_ = is_full() ? now + kFullInterval / 10 : kNever;
   if (map.version != map_version_) follow_map(map, self, now);
@@ -146,17 +146,27 @@ void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
     node.informed_in = map_version_;
     node.informed_of = settled_;
   }
+  if (broadcasts_.in_use()) broadcasts_.update(informed_nodes(self), leader, now);
+  due_at_ = std::min(due_at_, broadcasts_.next_tick());
   settle(now);
+}
+
+BroadcastSources::Nodes ListenerLinks::informed_nodes(MemberId self) const {
+  const auto is_informed = [](const Node& node) { return node.is_live && node.has_answered; };
+  BroadcastSources::Nodes found{{}, false, last_member_, last_loss_};
+  for (const auto& [id, node] : nodes_) {
+    if (is_informed(node)) found.informed.push_back(node.link);
+  }
+  found.lacks_head = std::ranges::any_of(chains_, [&](const std::vector<MemberId>& chain) {
+    return chain.front() != self && !is_informed(nodes_.at(chain.front()));
+  });
+  return found;
 }
 
 // Two nodes may have two links. A later link gets a higher version, by which the node ignores late frames of the other.
 void ListenerLinks::follow_link(Node& node, ConnId link, Micros now) {
   if (link == node.link) return;
   if (link != kNoConn && node.link != kNoConn && transport_.output(node.link) != nullptr) return;
-  node.has_lost_link |= node.has_answered && node.has_headed && !nodes_keep_messages();
-  // A node that stops gracefully may exit before this process has the map that shows the hand-over.
-  if ((!node.is_leaving || link != kNoConn) && std::exchange(node.has_lost_link, false))
-    subscriptions_.close(0, settled_, kNothingIsKept);
   node.has_answered = false;
   node.link = kNoConn;
   if (link == kNoConn) return;
@@ -173,8 +183,7 @@ void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self,
     if (member.id == self) continue;
     listed.insert(member.id);
     if (is_live_member(member)) live.insert(member.id);
-    Node& node = nodes_.try_emplace(member.id, Node{.answered_at = now}).first->second;
-    node.is_leaving = member.state == protocol::MemberState::leaving;
+    nodes_.try_emplace(member.id, Node{.answered_at = now});
   }
   for (const std::vector<MemberId>& chain : chains_) {
     heads.insert(chain.front());
@@ -185,13 +194,8 @@ void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self,
     const bool was_live = std::exchange(node.is_live, live.contains(id));
     node.is_in_chain = in_chains.contains(id);
     if (!std::exchange(node.heads, node.is_live && heads.contains(id)) && node.heads) node.needed_at = now;
-    node.has_headed |= node.heads;
-    // A head that hands its slots over still sends the messages of its last records.
-    if (node.is_leaving && !node.heads) node.has_headed = node.has_lost_link = false;
-    if (!was_live || node.is_live) continue;
-    close_unknown_to(node);
-    const bool has_failed = std::exchange(node.has_headed, false) && !nodes_keep_messages() && node.has_answered;
-    if (std::exchange(node.has_lost_link, false) || has_failed) subscriptions_.close(0, settled_, kNothingIsKept);
+    if (was_live && !node.is_live && std::exchange(node.may_have_missed, false))
+      subscriptions_.close(node.known, settled_, kUnknownToHead);
   }
   std::erase_if(nodes_, [&](const auto& node) { return !listed.contains(node.first); });
 }
@@ -239,10 +243,6 @@ void ListenerLinks::check_for_gap(Node& node, Micros now) {
   due_at_ = std::min(due_at_, node.needed_at + patience);
 }
 
-void ListenerLinks::close_unknown_to(Node& node) {
-  if (std::exchange(node.may_have_missed, false)) subscriptions_.close(node.known, settled_, kUnknownToHead);
-}
-
 void ListenerLinks::settle(Micros now) {
   if (settled_ == version_) return;
   while (!known_here_.empty() && known_here_.front().second <= now) known_here_.pop_front();
@@ -251,6 +251,7 @@ void ListenerLinks::settle(Micros now) {
     known = known_here_.front().first - 1;
     due_at_ = std::min(due_at_, known_here_.front().second);
   }
+  known = std::min(known, broadcasts_.confirmable(now));
   for (const auto& [id, node] : nodes_) {
     const bool is_needed = node.link != kNoConn || (node.heads && !node.is_given_up);
     const bool may_return = node.is_live && node.is_in_chain && now < node.answered_at + kPatience;
