@@ -51,10 +51,9 @@ enum class Sharding : uint8_t { always, never, sometimes };
 // The record that all clients and operators of a world write to. Times are the world's, not a process's.
 struct Notebook {
   // Calls that a router gave up before their timeout. That is allowed only when the leases of two members lapsed
-  // [short-turns], or when it has lost its cluster.
+  // [short-turns].
   struct GivenUp {
     Micros called = 0, answered = 0;
-    uint16_t router = 0;  // its port
     std::string what;
   };
   std::vector<Operation> operations;

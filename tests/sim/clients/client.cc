@@ -578,8 +578,7 @@ bool Client::is_known_error(const Open& open, const protocol::ReplyValue& reply)
   // the router still learns the outcome [abort-is-told].
   const bool may_be_aborted = open.what == Open::What::legs && has_not_run;
   if (world_time_ - open.called < (may_be_aborted ? kGivenUpAfter / 4 * 3 : kGivenUpAfter)) {
-    notebook_.given_up_early.push_back(
-        {open.called, world_time_, plan_.routers[router_].port, concat("client ", plan_.id, ": ", reply.text)});
+    notebook_.given_up_early.push_back({open.called, world_time_, concat("client ", plan_.id, ": ", reply.text)});
   }
   return true;
 }

@@ -137,6 +137,7 @@ void CutOff::cut() {
 std::vector<CutOff::Waiter> CutOff::start_waiters(size_t router) {
   std::vector<Waiter> waiters;
   for (const Command& command : endless_waits(concat("owner", callers_.size()))) {
+    if (command[0] == "XREADGROUP" && hosts_.shape().flushes) continue;  // FLUSHALL removes its group
     const std::string what = concat(join_with(" ", command), " from ", world_.now(), " at r", router + 1);
     waiters.push_back({call(router, {command}), what, command[0].ends_with("SUBSCRIBE")});
   }

@@ -168,7 +168,8 @@ void Revocations::apply_excuses() {
   const std::vector<Endpoint> servers = hosts_.endpoints();
   for (RightsHistory::Closing& closing : history_.closings) {
     const HostId host = std::ranges::find(servers, closing.port, &Endpoint::port)->host;
-    closing.is_due_to_fault = closing.listened && (excuses.may_have_gap(host, closing.at) || excuses.may_be_cut_off(host, closing.at));
+    closing.is_due_to_fault =
+        closing.listened && (excuses.may_have_gap(host, closing.at) || excuses.may_be_cut_off(host, closing.at));
   }
   for (RightsHistory::Call& call : history_.calls) {
     if (call.failed_in_script) call.failed_in_script = excuses.nodes_hit(call.called, call.refused) > 0;
