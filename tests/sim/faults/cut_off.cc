@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/text.h"
-#include "node/node.h"
 #include "tests/sim/faults/excuses.h"
 
 namespace chainring::sim {
