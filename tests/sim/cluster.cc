@@ -263,8 +263,8 @@ void Cluster::note_map(const node::Node& node) {
   is_unsharded_ = !is_unsharded_;
   ++switches_;
   if (notebook_.sharding != Sharding::never) return;
-  if (!plan_.switches && (hosts_.the_operator() == nullptr || !hosts_.the_operator()->has_added_node()))
-    violate("the keys are spread, although the operator has added no node and has not switched");
+  if (hosts_.the_operator() == nullptr || !hosts_.the_operator()->has_allowed_spreading())
+    violate("the keys are spread, although the operator has neither switched nor let the cluster grow");
   note_first_spreading(notebook_);
 }
 

@@ -106,8 +106,9 @@ void Operator::ask() {
   asked_ = on_duty_                                     ? &Granted::of_duty
            : words[1] == "RULES" || words[1] == "LOCKS" ? &Granted::of_placement_rules
                                                         : &Granted::of_the_ring;
-  has_added_node_ = has_added_node_ || words[1] == "ADD";
-  has_lowered_copies_ = has_lowered_copies_ || words[1] == "REMOVE" || (words[1] == "COPIES" && words[2] == "2");
+  const bool wants_two_copies = words[1] == "COPIES" && words[2] == "2";
+  has_allowed_spreading_ |= wants_two_copies || words[1] == "ADD" || has_unsharded_rule(words);
+  has_lowered_copies_ |= wants_two_copies || words[1] == "REMOVE";
   const std::vector<std::string_view> views(words.begin(), words.end());
   if (std::string* out = transport_.output(conn_)) protocol::append_request(*out, views);
   waits_ = true;

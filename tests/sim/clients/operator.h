@@ -60,7 +60,9 @@ class Operator final : public Process {
   // Half of its requests add or remove one of kMovingRules, also after leave_the_rules() and retire().
   void move_keys(bool moves) { moves_keys_ = moves; }
   // What it has asked for so far, whatever the replies were.
-  [[nodiscard]] bool has_added_node() const { return has_added_node_; }
+  [[nodiscard]] bool has_allowed_spreading() const {
+    return has_allowed_spreading_;
+  }                                                                              // by a switch, or [growth-spreads]
   [[nodiscard]] bool has_lowered_copies() const { return has_lowered_copies_; }  // or has removed a node
 
  private:
@@ -83,7 +85,7 @@ class Operator final : public Process {
   int pattern_changes_left_ = 0;
   bool changes_pattern_ = false;  // the open request does
   bool has_pattern_ = false;      // as far as the replies have told
-  bool has_added_node_ = false;
+  bool has_allowed_spreading_ = false;
   bool has_lowered_copies_ = false;
   Duties* duties_ = nullptr;
   bool on_duty_ = false;                 // whether the open request is a duty
