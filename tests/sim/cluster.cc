@@ -124,7 +124,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if (plan.scenario == Scenario::rolling) Rollouts::adapt(shape);
   if (plan.scenario == Scenario::upgrade) Upgrades::adapt(shape, random);
   if (plan.scenario == Scenario::sick) Sickness::adapt(shape, random);
-  if (plan.scenario == Scenario::restore) Restores::adapt(shape, random);
+  if (plan.scenario == Scenario::restore) Restores::adapt(shape, plan.seed, random);
   if (plan.scenario == Scenario::zones) Outage::adapt(shape, plan.seed);
   if (plan.scenario == Scenario::greedy) Overload::adapt(shape);
   if (has_greedy_client(plan)) Overload::adapt_to_faults(shape);

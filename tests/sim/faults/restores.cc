@@ -24,23 +24,27 @@ constexpr Micros kCommitsAgainWithin = 8 * kMicrosPerSecond;
 
 }  // namespace
 
-void Restores::adapt(Shape& shape, Random& random) {
+void Restores::adapt(Shape& shape, uint64_t seed, Random& random) {
   shape.nodes_per_host = 1;
   shape.coordinators = shape.founders = shape.nodes = random.percent(25) ? 5 : 3;
   shape.saves = true;
-  shape.snapshots_often = random.percent(25);  // a snapshot from the leader would hide that entries do not arrive
+  // A snapshot from the leader would hide that entries do not arrive.
+  shape.snapshots_often = kind_of(seed) != Kind::plain && random.percent(40);
   shape.evicts = shape.slow_commands = shape.eager_clients = false;
   shape.long_per_mille = 0;
   shape.repair_after = Shape().repair_after;
 }
 
 void Restores::run() {
-  const auto kind = static_cast<Kind>(cluster_.plan_.seed % static_cast<uint64_t>(Kind::count_));
+  const Kind kind = kind_of(cluster_.plan_.seed);
   hosts_.the_operator()->retire();
   cluster_.duties_.leave_lost_slots(true);
   cluster_.fault_injector_.begin(FaultInjector::Mix::none);
   cluster_.run_for(world_.between(500, 1500));
-  machine_ = world_.random().percent(30) ? leading_host() : world_.random().below(hosts_.coordinators().size());
+  const size_t machines = hosts_.coordinators().size();
+  machine_ = leading_host();
+  if (kind == Kind::plain || world_.random().percent(60))
+    machine_ = (machine_ + 1 + world_.random().below(machines - 1)) % machines;
   take_snapshot();
   wait_for_commit();
   cluster_.run_for(world_.between(500, 1500));

@@ -23,7 +23,7 @@ namespace chainring::sim {
 class Restores {
  public:
   // Changes a drawn shape into one for Scenario::restore.
-  static void adapt(Shape& shape, Random& random);
+  static void adapt(Shape& shape, uint64_t seed, Random& random);
 
   // REQUIRES: the cluster serves all slots.
   explicit Restores(Cluster& cluster) : cluster_(cluster), world_(cluster.world_), hosts_(cluster.hosts_) {}
@@ -34,7 +34,7 @@ class Restores {
  private:
   // Consecutive seeds take these in turn.
   enum class Kind : uint8_t {
-    plain,
+    plain,       // the machine of a follower, while the leader stays
     new_leader,  // the leader restarts while the machine is down
     twice,
     // Of the coordinators that have the newest entries, only the restored one runs. The others lack these entries.
@@ -42,6 +42,9 @@ class Restores {
     count_
   };
 
+  [[nodiscard]] static Kind kind_of(uint64_t seed) {
+    return static_cast<Kind>(seed % static_cast<uint64_t>(Kind::count_));
+  }
   void take_snapshot();
   void put_back();
   void play_swing_vote();
