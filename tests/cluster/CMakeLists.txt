@@ -18,7 +18,8 @@ chainring_test_needs("cluster: scripts" PACKAGES python3-redis)
 set_tests_properties("cluster: scripts" PROPERTIES TIMEOUT 900 COST 15
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
 
-add_test(NAME "cluster: restored_host" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/restored_host_test.py)
+add_test(NAME "cluster: restored_host"
+  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/restored_host_test.py)
 chainring_test_needs("cluster: restored_host" EXTENDED WAITS)
 set_tests_properties("cluster: restored_host" PROPERTIES TIMEOUT 900 COST 60
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>")
