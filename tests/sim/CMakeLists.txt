@@ -69,9 +69,7 @@ chainring_test_needs("cluster simulation: upgrade from 3" TARGETS cluster_sim CL
 add_test(NAME "cluster simulation: sick" COMMAND cluster_sim --seeds 24 --sick)
 set_tests_properties("cluster simulation: sick" PROPERTIES COST 30)
 chainring_test_needs("cluster simulation: sick" TARGETS cluster_sim CLOCKLESS)
-# Seed 4 is the plain case, in which the leader stays.
-foreach(RUN "restore --seeds 3" "restore --seed 4" "restore --first 5 --seeds 4"
-    "restore --logs --router-inside --unsharded --first 9 --seeds 4")
+foreach(RUN "restore --seeds 8" "restore --logs --router-inside --unsharded --first 9 --seeds 4")
   separate_arguments(OPTIONS UNIX_COMMAND "--${RUN}")
   add_test(NAME "cluster simulation: ${RUN}" COMMAND cluster_sim ${OPTIONS})
   set_tests_properties("cluster simulation: ${RUN}" PROPERTIES COST 10)
