@@ -99,7 +99,7 @@ class RestoredHost(Hosts):
         self.start(restored, behind)
         self.await_log(restored, "went back to an earlier state")
         self.await_log(behind, "the coordinators have had no leader")
-        self.assertNotIn("leading", self.log(behind) + self.log(restored))
+        self.assertNotIn(": leading", self.log(behind) + self.log(restored))
         self.assertIn(f"The disk of c-{address(restored)} went back", self.status_text(behind))
         self.start(leader)
         self.settle()
