@@ -48,6 +48,7 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   [[nodiscard]] size_t take_sent_bytes() { return std::exchange(sent_bytes_, 0); }  // of requests
   [[nodiscard]] bool open() const { return conn_ != kNoConn; }
   [[nodiscard]] ConnId conn() const { return conn_; }
+  [[nodiscard]] WireVersion version() const { return transport_.version().current(); }  // of the cluster
 
   // The handshake on `conn` is done. REQUIRES: !open().
   void open_on(ConnId conn);
