@@ -125,7 +125,7 @@ class TransactionLeader {
   void send_back(Running& running);
   // On the fiber (leader_execution.cc).
   void identify(Attempt& attempt, Running& member) const;
-  static void locate_keys(Attempt& attempt, Running& member);
+  void locate_keys(Attempt& attempt, Running& member);
   void lock_keys(Running& first);
   void execute(Running& first);
   [[nodiscard]] DeferredReply start(Attempt& attempt, Running& member, const protocol::QueuedCommand& command);
