@@ -28,7 +28,7 @@ inline constexpr size_t kLockPrefixBytesMax = 4096;
 inline constexpr size_t kPrefixOverheadBytes = 64;
 
 // To a node: what the sender's clients listen to. The first one on a link is `whole`, and so replaces what was known.
-// From kGrowthVersion on, the leader gets whole lists of prefixes too [locks-tracked].
+// The leading coordinator gets whole lists of prefixes too [locks-tracked].
 struct Listeners {
   struct Name {
     ChannelKind kind = ChannelKind::channel;

@@ -1,5 +1,8 @@
 #include "router/peer/other_routers.h"
 
+#include <algorithm>
+#include <functional>
+
 #include "protocol/resp.h"
 #include "protocol/wire/frame.h"
 #include "session/diagnostics/monitors.h"
@@ -24,12 +27,13 @@ void OtherRouters::send(Lane* node, Kind kind, Incarnation to, uint64_t call, st
 
 // Another one each time: a frozen node that owes nothing does not count as silent.
 Lane* OtherRouters::any_node() {
-  const std::vector<Lane*> nodes = links_.open_node_lanes();
-  for (size_t i = 0; i < nodes.size(); ++i) {
-    Lane* const node = nodes[next_node_++ % nodes.size()];
-    if (!node->silent()) return node;
-  }
-  return nodes.empty() ? nullptr : nodes.front();
+  std::vector<Lane*> nodes = links_.open_node_lanes();
+  const auto prefer = [&nodes](const auto& is_better) {
+    if (std::ranges::any_of(nodes, is_better)) std::erase_if(nodes, std::not_fn(is_better));
+  };
+  prefer([](Lane* node) { return !node->silent(); });
+  prefer([this](Lane* node) { return links_.is_linked_by_all(node->member()); });
+  return nodes.empty() ? nullptr : nodes[next_node_++ % nodes.size()];
 }
 
 uint64_t OtherRouters::ask(std::span<const std::string_view> args, Caller& caller) {

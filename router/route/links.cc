@@ -21,6 +21,17 @@ std::set<MemberId> members_in_chains(const ring::Table& table) {
   return members;
 }
 
+std::set<MemberId> staying_members(const ring::Table& table) {
+  std::set<MemberId> members;
+  for (const protocol::TableRange& range : table.message().ranges) {
+    const std::vector<MemberId>& later = range.goal.empty() && range.next_epoch != 0 ? range.next_chain : range.goal;
+    for (const MemberId member : range.chain) {
+      if (later.empty() || ring::contains(later, member)) members.insert(member);
+    }
+  }
+  return members;
+}
+
 // Machines in different zones may have the same name.
 Lane::Distance distance_to(const protocol::TableMember& member, const Settings& settings) {
   const std::string_view zone = settings.text(Setting::failure_zone), host = settings.text(Setting::failure_host);
@@ -172,6 +183,7 @@ void Links::apply_table(const ring::Table& table, Micros now) {
     }
   }
   index_chains(table);
+  staying_ = staying_members(table);
   live_.clear();
   for (const protocol::TableMember& member : table.message().members) {
     const bool lapsed = member.state == protocol::MemberState::absent || member.state == protocol::MemberState::gone;

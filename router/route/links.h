@@ -75,6 +75,9 @@ class Links final : public session::Lanes {
   [[nodiscard]] Lane* member_lane(MemberId member) const;  // nullptr for a member without a link
   [[nodiscard]] std::vector<Lane*> open_node_lanes() const;
   [[nodiscard]] bool reaches_a_node() const;
+  // Whether the member is in a chain and is to stay there. Other routers may have no link yet, or no link any more, to
+  // the rest.
+  [[nodiscard]] bool is_linked_by_all(MemberId member) const { return staying_.contains(member); }
   [[nodiscard]] std::set<std::string> reached_hosts() const;  // the announced hosts of the nodes with an open link
   // Whether the links to at least half of the cluster's zones have fallen silent. A host without a zone counts as a
   // zone. A link that the other end has closed does not count, because that node is lost to all routers
@@ -168,6 +171,7 @@ class Links final : public session::Lanes {
   std::optional<LeaderHint> leader_hint_;
   std::map<MemberId, std::unique_ptr<NodeLink>> nodes_;
   std::set<MemberId> live_;  // of the table
+  std::set<MemberId> staying_;
   boost::unordered_flat_map<ConnId, NodeLink*> by_conn_;
   mutable Lane* last_found_ = nullptr;  // by member_lane()
   protocol::Cut cut_ = 0;               // the highest cut number that a node has sent [one-cut]

@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "base/release.h"
 #include "session/pubsub/subscriptions.h"
 #include "session/pubsub/tracking.h"
 
@@ -46,10 +45,10 @@ void BroadcastSources::follow_leader(ConnId leader, Micros now) {
   tell_at_ = now + kRepeatInterval;
 }
 
+// A leader of release 0.6.0 ignores the prefixes, so the doubt lasts while it leads.
 void BroadcastSources::update(Nodes nodes, ConnId leader, Micros now) {
-  const bool tracks_locks = transport_.version().current() >= kGrowthVersion;
-  follow_leader(tracks_locks ? leader : kNoConn, now);
-  const bool lacks_leader = tracks_locks && !is_known() && (known_ == 0 || now >= waits_until_);
+  follow_leader(leader, now);
+  const bool lacks_leader = !is_known() && (known_ == 0 || now >= waits_until_);
   const bool is_in_doubt = !told_.names.empty() && (nodes.lacks_head || lacks_leader);
   const bool is_due = doubt_.update(is_in_doubt, now);
   if (is_due || nodes != nodes_) tracking_.discard_all(Tracking::Whose::broadcast);

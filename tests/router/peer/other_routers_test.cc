@@ -268,4 +268,14 @@ TEST_CASE("Router: MONITOR shows what others ask, and others are shown what is a
   CHECK(rig.read(rig.client) == "+a line\r\n");
 }
 
+TEST_CASE("Routers: they talk through no node that only joins or leaves, because another one may lack that link") {
+  Rig rig;
+  protocol::TableMessage table = rig.chain_table({1, 2, 3});
+  table.ranges[0].chain = {1, 2};
+  table.ranges[0].goal = {2, 3};
+  rig.publish(table);
+  for (int call = 0; call < 3; ++call) rig.request(rig.connect(), {"CLIENT", "LIST"});
+  CHECK(rig.said(2).size() == 3);
+}
+
 }  // namespace chainring::router
