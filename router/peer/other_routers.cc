@@ -17,7 +17,8 @@ namespace {
 
 // Of one router to a command of another: the lines of CLIENT LIST for 200,000 clients.
 constexpr size_t kAnswerBytesMax = size_t{64} << 20;
-constexpr std::string_view kTold = ":1\r\n";  // the answer of the router that has told the client
+constexpr std::string_view kTold = ":1\r\n";   // the answer of the router that has told the client
+constexpr std::string_view kGone = ":-1\r\n";  // that of the router to which the client was connected
 
 }  // namespace
 
@@ -77,6 +78,19 @@ void OtherRouters::answer_waiting() {
   spent_ = 0;
 }
 
+std::string_view OtherRouters::tell(std::string_view encoded) {
+  // See session::draw_client_ids().
+  const auto is_own = [this](session::ClientId id) { return id >> 32 == clients_.facts().client_ids_from >> 32; };
+  const auto redirected = decode<protocol::Redirected>(encoded);
+  if (redirected && clients_.tracking().tell_redirected(*redirected)) return kTold;
+  return redirected && is_own(redirected->told) ? kGone : ":0\r\n";
+}
+
+void OtherRouters::on_told(const BetweenRouters& header, std::string_view answer) {
+  if (answer != kGone) return messages_.answered(header.call, header.from, answer == kTold);
+  if (const auto redirected = messages_.take(header.call)) clients_.tracking().redirect_is_broken(*redirected);
+}
+
 OtherRouters::Caller* OtherRouters::on_frame(Lane& lane, std::string_view payload, Micros now) {
   BetweenRouters header;
   std::string_view tail;
@@ -85,18 +99,14 @@ OtherRouters::Caller* OtherRouters::on_frame(Lane& lane, std::string_view payloa
     case Kind::call:
       on_call(lane, header, tail);
       return nullptr;
-    case Kind::redirected: {
-      const auto redirected = decode<protocol::Redirected>(tail);
-      send(&lane, Kind::answer, header.from, header.call,
-           redirected && clients_.tracking().tell_redirected(*redirected) ? kTold : ":0\r\n");
+    case Kind::redirected:
+      send(&lane, Kind::answer, header.from, header.call, tell(tail));
       return nullptr;
-    }
     case Kind::passed:
     case Kind::answer: {
       const auto at = calls_.find(header.call);
       if (at == calls_.end()) {
-        header.kind == Kind::passed ? messages_.passed(header.call, header.routers)
-                                    : messages_.answered(header.call, header.from, tail == kTold);
+        header.kind == Kind::passed ? messages_.passed(header.call, header.routers) : on_told(header, tail);
         return nullptr;
       }
       Caller* const caller = at->second;  // it may forget the call
@@ -117,11 +127,11 @@ OtherRouters::Caller* OtherRouters::on_frame(Lane& lane, std::string_view payloa
 
 void OtherRouters::send_redirected(Micros now) {
   for (protocol::Redirected& redirected : clients_.tracking().take_redirected()) {
-    if (!messages_.add(redirected, now)) clients_.tracking().redirect_is_broken(redirected);
+    if (!messages_.add(redirected, now)) clients_.tracking().redirect_has_failed(redirected);
   }
   for (RedirectedMessages::Message& message : messages_.take_due(now)) {
     if (RedirectedMessages::is_lost(message, now)) {
-      clients_.tracking().redirect_is_broken(message.redirected);
+      clients_.tracking().redirect_has_failed(message.redirected);
       continue;
     }
     send(any_node(), Kind::redirected, messages_.router_of(message), ++last_call_, encode(message.redirected));

@@ -62,6 +62,8 @@ class OtherRouters {
   [[nodiscard]] std::string execute(std::string_view request);
   void on_call(Lane& lane, const protocol::BetweenRouters& header, std::string_view request);
   void answer_waiting();
+  [[nodiscard]] std::string_view tell(std::string_view encoded);  // a protocol::Redirected; returns the answer
+  void on_told(const protocol::BetweenRouters& header, std::string_view answer);
   void send_redirected(Micros now);
 
   Links& links_;

@@ -87,6 +87,12 @@ class RedirectedMessages {
     }
   }
 
+  // Ends the message of this call, if it is still awaited.
+  [[nodiscard]] std::optional<protocol::Redirected> take(uint64_t call) {
+    auto ended = messages_.extract(call);
+    return ended.empty() ? std::nullopt : std::optional(std::move(ended.mapped().redirected));
+  }
+
   // Whether nobody can be expected to have the client any more.
   [[nodiscard]] static bool is_lost(const Message& message, Micros now) {
     return message.denied >= kDeniedMax || now >= message.since + kSilenceMax;

@@ -400,24 +400,28 @@ void Tracking::redirect_is_broken(const protocol::Redirected& redirected) {
   Mode* const mode = this->mode(redirected.reader);
   if (mode == nullptr || mode->redirect != redirected.told) return;
   mode->broken = true;
-  Client* const client = connections_.find(redirected.reader);
-  if (client == nullptr || client->state.closing) return;
-  if (client->options.resp == RespVersion::resp3) {
-    std::string text;
-    ReplyWriter broken(text, client->options.resp);
-    broken.push(2);
-    broken.bulk("tracking-redir-broken");
-    broken.id(redirected.told);
-    connections_.push(redirected.reader, text);
-  }
-  if (!mode->elsewhere) return;
+  const Client* const client = connections_.find(redirected.reader);
+  if (client == nullptr || client->options.resp == RespVersion::resp2) return;
+  std::string text;
+  ReplyWriter broken(text, client->options.resp);
+  broken.push(2);
+  broken.bulk("tracking-redir-broken");
+  broken.id(redirected.told);
+  connections_.push(redirected.reader, text);
+}
+
+void Tracking::redirect_has_failed(const protocol::Redirected& redirected) {
+  const Mode* const mode = this->mode(redirected.reader);
+  Client* const client = connections_.find_alive(redirected.reader);
+  if (mode == nullptr || mode->redirect != redirected.told || client == nullptr || client->state.closing) return;
+  redirect_is_broken(redirected);
   connections_.close_after_replies(*client);
   client->holds.has(HoldReason::blocked) ? connections_.kill(*client) : connections_.remove_if_done(*client);
 }
 
 void Tracking::close_redirected() {
   for (const auto& [client, tracker] : clients_) {
-    if (tracker.mode.elsewhere) redirect_is_broken({client, tracker.mode.redirect, false, {}});
+    if (tracker.mode.elsewhere) redirect_has_failed({client, tracker.mode.redirect, false, {}});
   }
 }
 

@@ -76,9 +76,10 @@ class Tracking {
   [[nodiscard]] std::vector<protocol::Redirected> take_redirected() { return std::exchange(redirected_, {}); }
   // Tells a client of this process. Returns false when it is not here.
   bool tell_redirected(const protocol::Redirected& redirected);
-  // The client that was to be told was not found. If it belongs to another process, it may only be out of reach. So
-  // the client that caches the keys is closed then [redirect-closes].
+  // The client that was to be told is gone.
   void redirect_is_broken(const protocol::Redirected& redirected);
+  // That client was not reached, and may live on. So the client that caches the keys is closed [redirect-closes].
+  void redirect_has_failed(const protocol::Redirected& redirected);
   // The same for all clients that redirect to other processes.
   void close_redirected();
   // Tells clients to discard everything, because changes may have gone unreported.

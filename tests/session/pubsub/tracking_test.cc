@@ -257,8 +257,10 @@ TEST_CASE("Clients: a client of another router is told instead, once it was foun
   CHECK(scene.ask(scene.client, "CLIENT TRACKINGINFO").find("broken_redirect") == std::string::npos);
   scene.clients.tracking().redirect_is_broken(told[0]);
   CHECK(scene.heard() == ">2\r\n$21\r\ntracking-redir-broken\r\n:777\r\n");
-  scene.ask(scene.connect(), "PING");
-  CHECK(scene.clients.tracking().clients() == 0);  // the other client may live on, and miss this change
+  CHECK(scene.ask(scene.client, "CLIENT TRACKINGINFO").find("broken_redirect") != std::string::npos);
+  scene.clients.tracking().redirect_has_failed(told[0]);  // the other client may live on, and miss this change
+  scene.turn();
+  CHECK_FALSE(scene.open(scene.client));
 
   // The other side of it.
   const ConnId other = scene.connect();
