@@ -1,5 +1,7 @@
 #include "router/router.h"
 
+#include <algorithm>
+
 #include "base/hex_id.h"
 #include "base/settings/stop_deadline.h"
 #include "base/text.h"
@@ -27,6 +29,23 @@ session::RoleFacts router_facts(session::RoleFacts facts, Random& random, std::f
   if (facts.run_id.empty()) facts.run_id = draw_hex_id(random);
   facts.client_ids_from = session::draw_client_ids(random);
   return facts;
+}
+
+// Whether the slot has restarted between the two maps, empty or from a disk [no-retry-after-loss]. A router may miss
+// maps, so it can take a slot that has only moved for one that has restarted.
+bool may_have_lost_records(Slot slot, const ring::Table& before, const ring::Table& after) {
+  if (!before.has_ranges() || !after.has_ranges()) return false;
+  const protocol::TableRange &old = before.range(slot), &range = after.range(slot);
+  if (range.epoch == old.epoch) return false;
+  if (after.message().last_loss > before.version()) return true;
+  const bool may_be_loaded =
+      protocol::seal_of(before.message().seals, old) != nullptr || after.version() > before.version() + 1;
+  return std::ranges::all_of(old.chain, [&](MemberId id) {
+    const protocol::TableMember* const member = after.member(id);
+    if (member != nullptr && member->state == protocol::MemberState::gone) return true;
+    const bool is_away = member == nullptr || member->state == protocol::MemberState::absent;
+    return is_away && may_be_loaded && !ring::contains(range.chain, id);
+  });
 }
 
 }  // namespace
@@ -399,6 +418,7 @@ void Router::apply_table(const protocol::Frame& frame) {
   const bool other_rules = message->rules != present.rules || message->move.era != present.move.era ||
                            message->lock_prefixes != present.lock_prefixes;
   if (other_rules || is_new_generation) dispatcher_.joint_reads().return_legs(now_.mono);
+  dispatcher_.give_up_forgotten([&](Slot slot) { return may_have_lost_records(slot, table_, *table); });
   table_ = *std::move(table);
   requests_.local_reads().end_reads();
   identity_.cluster_id = message->cluster_id;

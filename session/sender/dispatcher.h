@@ -180,6 +180,10 @@ class Dispatcher {
   void on_silent(Lane& lane, Micros now);
   // A lane has opened: parked requests may be able to leave now.
   void on_open(Micros now);
+  // Gives up the writes that may have run in a slot that has lost records since, because its deduplication table may
+  // not know them [no-retry-after-loss]. Call it before the lanes follow the table that shows this, and then
+  // on_table().
+  void give_up_forgotten(const std::function<bool(Slot)>& has_lost_records);
   // Call it when the lanes follow the table. `is_new_generation`: the table is of another generation of the cluster, so
   // its epochs do not continue those of the last table.
   void on_table(const protocol::TableMessage& table, bool is_new_generation, Micros now);

@@ -126,6 +126,24 @@ void Dispatcher::on_open(Micros now) {
   });
 }
 
+void Dispatcher::give_up_forgotten(const std::function<bool(Slot)>& has_lost_records) {
+  std::vector<Outstanding*> writes;
+  for (Outstanding& request : pool_) {
+    const bool may_have_run = request.is_write() && (request.out() || request.may_have_run);
+    if (may_have_run && is_slot(request.place) && has_lost_records(request.place)) writes.push_back(&request);
+  }
+  for (Outstanding* const write : writes) {
+    SlotQueue& queue = queues_[write->place];
+    if (write->out()) {
+      take_back(queue, *write);
+    } else {
+      parked_bytes_ -= write->cost();
+    }
+    write->may_have_run = true;
+    finish_unanswered(queue, *write);
+  }
+}
+
 // This delays all requests, and runs for each of some dozen tables while slots move. So it touches only the queues that
 // the table concerns: all queues together are far larger than a cache.
 void Dispatcher::on_table(const protocol::TableMessage& table, bool is_new_generation, Micros now) {

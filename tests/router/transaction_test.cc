@@ -1,4 +1,5 @@
 // Transactions through the router: one request to one place.
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -343,6 +344,61 @@ TEST_CASE("Router.transaction: it is sent again with its number when its node di
   CHECK(own_flags(again[0].header) == (kWriting | protocol::kRequestResent));
   CHECK(commands_of(again[0]) == std::vector<std::string>{"INCR " + kLowKey});
   rig.reply(2, again[0].header.id, "*1\r\n:1\r\n", 2);
+  CHECK(rig.read(client) == "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n");
+}
+
+TEST_CASE("Router.transaction: it is not sent again to a slot that may have forgotten it",
+          "[run-once][no-retry-after-loss]") {
+  Rig rig;
+  rig.publish(rig.table({1}, 1));
+  const ConnId client = queue(rig, {{"INCR", kLowKey}, {"INCR", kHighKey}});
+  REQUIRE(rig.requests(1).size() == 1);
+  if (GENERATE(false, true)) {
+    rig.accept_links(false);
+    rig.break_link(1);
+    rig.request(rig.connect(), {"SET", kLowKey, "unsent"});
+    rig.accept_links(true);
+  } else {
+    rig.request(rig.connect(), {"GET", kLowKey});
+  }
+  protocol::TableMessage next = rig.chain_table({2, 1}, 2);
+  next.ranges[0].chain = {2};
+  SECTION("it has restarted empty") { next.last_loss = rig.next_version(); }
+  SECTION("it has restarted empty, and the router sees each step") {
+    protocol::TableMessage emptied = next;
+    emptied.ranges[0] = {0, kSlotCount - 1, 1, {}, 2, {2}, {}};
+    next.last_loss = emptied.last_loss = rig.next_version();
+    rig.publish(emptied);
+  }
+  protocol::TableMember& old_head = *std::ranges::find(next.members, MemberId{1}, &protocol::TableMember::id);
+  SECTION("another process has loaded it from a disk") { old_head.state = protocol::MemberState::gone; }
+  SECTION("it has come back from a log while its head is absent") {
+    protocol::TableMessage sealed = rig.table({1}, 1);
+    sealed.ranges[0].next_epoch = 2;
+    sealed.ranges[0].next_chain = {1};
+    sealed.seals = {{.epoch = 1, .held = 2}};
+    rig.publish(sealed);
+    old_head.state = protocol::MemberState::absent;
+  }
+  rig.publish(next);
+  rig.advance(100);
+  CHECK(rig.read(client) == "+OK\r\n+QUEUED\r\n+QUEUED\r\n" + test::kUnknown);
+  const auto sent = rig.requests(2);
+  REQUIRE(sent.size() == 1);  // the request of the other client
+  CHECK(sent[0].transaction.empty());
+}
+
+TEST_CASE("Router.transaction: a loss in another slot does not end it", "[no-retry-after-loss]") {
+  Rig rig;
+  rig.publish(rig.table({1, 2}, 1));
+  const ConnId client = queue(rig, {{"INCR", kLowKey}});
+  const auto sent = rig.requests(1);
+  REQUIRE(sent.size() == 1);
+  protocol::TableMessage next = rig.table({1, 3}, 1);
+  next.ranges[1].epoch = 2;
+  next.last_loss = rig.next_version();
+  rig.publish(next);
+  rig.reply(1, sent[0].header.id, "*1\r\n:1\r\n");
   CHECK(rig.read(client) == "+OK\r\n+QUEUED\r\n*1\r\n:1\r\n");
 }
 
