@@ -62,7 +62,7 @@ std::optional<Slot> ChannelBroker::own_slot() {
   if (std::exchange(own_slot_as_of_, view_.table.version()) == view_.table.version()) return own_slot_;
   if (own_slot_) {
     headed_at_ = view_.now.mono;
-    headed_until_ = view_.table.version();
+    if (view_.serving()) headed_until_ = view_.table.version();
   }
   if (!view_.table.has_ranges() || view_.self == kNoMember) {
     own_slot_.reset();
@@ -209,6 +209,7 @@ void ChannelBroker::publish_before(std::span<protocol::SlotMessage> messages, co
       if (store_.chains().heads(requested.slot, 0)) return store_.committer.publish(requested, messages, reply);
     }
   }
+  if (own_slot()) headed_until_ = view_.table.version() + 1;  // It publishes even without a lease.
   for (const protocol::SlotMessage& message : messages)
     send_once({message.head.kind, message.channel, message.text}, audience_of(message));
   must_keep ? to.receiver->unsettled(0, to) : to.receiver->release(0, to, reply);
@@ -294,7 +295,11 @@ void ChannelBroker::tell_invalidations() {
 void ChannelBroker::update(ConnId leader) {
   tell_invalidations();
   send_late_answers();
-  if (own_slot()) headed_at_ = view_.now.mono;
+  if (own_slot()) {
+    headed_at_ = view_.now.mono;
+    // Others stop waiting for a head as soon as it has lost its lease, and it may hear of that many maps later.
+    if (view_.serving()) headed_until_ = view_.table.version() + 1;
+  }
   deliveries_.update();
   if (const std::optional<protocol::Listeners> own = clients_.subscriptions().take_changes()) {
     listeners_.update(view_.identity.incarnation, kNoConn, *own, view_.now.mono);

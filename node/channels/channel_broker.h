@@ -137,7 +137,7 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   std::optional<Slot> own_slot_;
   TableVersion own_slot_as_of_ = 0;
   Micros headed_at_ = -1;          // when this node last headed a slot
-  TableVersion headed_until_ = 0;  // while it heads none: the first cluster map in which it saw that
+  TableVersion headed_until_ = 0;  // the first cluster map from which on it has not acted as a head
 };
 
 }  // namespace chainring::node

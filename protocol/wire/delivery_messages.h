@@ -92,7 +92,7 @@ struct Delivered {
 // listeners only up to this version [gap-closes].
 struct ListenersMissed {
   uint64_t version = 0;
-  TableVersion idle_since = 0;  // from this cluster map on, it has headed no slot and published nothing; 0: none
+  TableVersion idle_since = 0;  // from this cluster map on, it has served no slot and published nothing; 0: none
   void fields(auto& a) { a(version, idle_since); }
 };
 

@@ -92,6 +92,25 @@ TEST_CASE_METHOD(Listening, "Deliveries: a new link gets what the process has mi
   CHECK(heard() == Said{"missed above 0", "lost!"});
 }
 
+TEST_CASE_METHOD(Listening, "Deliveries: a former head is idle from the first map under which it had no lease",
+                 "[gap-closes]") {
+  const bool keeps_lease = GENERATE(false, true);
+  scene.serve({kSelf}, keeps_lease ? 100 * kSecond : kSecond / 10);  // under map 2
+  link();
+  scene.ask(scene.router(), 1, {"PUBLISH", "unheard", "x"}, 1);
+  unlink();
+  scene.advance(kSecond / 5);
+  scene.table(1, {kSelf});
+  scene.table(1, {kSelf}, 2, {kOther});
+  scene.table(2, {kOther});
+  scene.lease();
+  link();
+  const std::vector<Frame> frames = scene.frames(listener);
+  const auto missed = std::ranges::find(frames, protocol::FrameType::listeners_missed, &Frame::type);
+  REQUIRE(missed != frames.end());
+  CHECK(decode<protocol::ListenersMissed>(missed->payload).value().idle_since == (keeps_lease ? 5 : 3));
+}
+
 TEST_CASE_METHOD(Listening,
                  "Deliveries: a reply waits for the other listening processes, but only once for a frozen one",
                  "[reply-follows-message]") {
