@@ -10,6 +10,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/release.h"
 #include "raft/types.h"
 
@@ -63,9 +64,21 @@ struct Message {
   bool went_back = false;  // replies: the sender knows that its disk went back
 
   void fields(auto& a) {
-    a(type, from, to, term, index, log_term, commit, hint, refused, transfer, round, note, note_term, entries, offset,
-      last_chunk, configuration, chunk);
-    if (a.version() >= kGrowthVersion) a(marks, doubt, went_back);
+    const bool has_marks = a.version() >= kGrowthVersion;
+    // Varints make room for the marks, so that the leader's traffic does not grow.
+    const auto numbers = [&](auto&... number) { ((has_marks ? varint_field(a, number) : a(number)), ...); };
+    a(type, from, to);
+    numbers(term, index, log_term, commit, hint);
+    a(refused, transfer);
+    numbers(round);
+    a(note);
+    numbers(note_term);
+    a(entries);
+    numbers(offset);
+    a(last_chunk, configuration, chunk);
+    if (!has_marks) return;
+    a(marks, went_back);
+    numbers(doubt);
   }
   friend bool operator==(const Message&, const Message&) = default;
 };

@@ -9,6 +9,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/ids.h"
 #include "base/time.h"
 
@@ -64,7 +65,11 @@ struct Mark {
   Term term = 0;
   Index index = 0;  // of the last entry, if that is of this term, because only those are never replaced in it; else 0
   bool has_voted = false;
-  void fields(auto& a) { a(server, term, index, has_voted); }
+  void fields(auto& a) {
+    a(server, has_voted);
+    varint_field(a, term);
+    varint_field(a, index);
+  }
   friend bool operator==(const Mark&, const Mark&) = default;
   [[nodiscard]] bool is_before(const Mark& other) const {
     return std::tie(term, index, has_voted) < std::tie(other.term, other.index, other.has_voted);

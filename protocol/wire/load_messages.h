@@ -10,7 +10,9 @@
 #include <vector>
 
 #include <array>
+#include "base/bytes.h"
 #include "base/ids.h"
+#include "base/release.h"
 #include "base/time.h"
 
 namespace chainring::protocol {
@@ -94,7 +96,10 @@ enum class Problem : uint8_t;  // protocol/wire/problems.h
 struct NodeProblem {
   std::string kind;
   uint64_t figure = 0;  // its unit depends on the kind
-  void fields(auto& a) { a(kind, figure); }
+  void fields(auto& a) {
+    a(kind);
+    a.version() >= kGrowthVersion ? varint_field(a, figure) : a(figure);  // every heartbeat repeats a lasting problem
+  }
 };
 
 // One slot's part of the StoredBytes with the same names. The copy may be incomplete or outdated.

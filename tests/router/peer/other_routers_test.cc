@@ -240,7 +240,8 @@ TEST_CASE("Router: it tells its client of keys that another router's client cach
     CHECK(answers[0].message.call == 9);
     return answers[0].tail;
   };
-  CHECK(answer_to(id + 1) == ":0\r\n");
+  CHECK(answer_to(id + 1) == ":-1\r\n");  // it would be a client of this router
+  CHECK(answer_to(id + (uint64_t{1} << 32)) == ":0\r\n");
   CHECK(rig.read(rig.client).empty());
   CHECK(answer_to(id) == ":1\r\n");
   CHECK(rig.read(rig.client) == ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n");
