@@ -365,7 +365,10 @@ void Router::on_leader_frame(const protocol::Frame& frame) {
   if (frame.type == protocol::FrameType::statement_wanted) return leader_.send_statement(clients_.users().list());
   leader_.heard(now_.mono);
   if (frame.type == protocol::FrameType::table) return apply_table(frame);
-  if (frame.type == protocol::FrameType::routers) return sentinel_.on_list(frame);
+  if (frame.type == protocol::FrameType::routers) {
+    sentinel_.on_list(frame);
+    return other_routers_.follow_routers();
+  }
   if (frame.type == protocol::FrameType::name_taken) return on_name_taken(frame);
   if (frame.type == protocol::FrameType::restart) {
     log_.info("exiting for a restart that an operator has ordered");

@@ -120,10 +120,10 @@ class Router final : public Process, private Links::Handler {
   WaitingKeys waiting_keys_{links_, table_, clients_};
   session::LockWaits lock_waits_{links_.leader(), clients_};
   Channels channels_{clients_, links_, dispatcher_, table_, transport_, identity_.incarnation};
-  OtherRouters other_routers_{links_, clients_, identity_.incarnation};
+  Sentinel sentinel_{clients_, links_, leader_, settings_, log_};
+  OtherRouters other_routers_{links_, clients_, sentinel_.choice(), identity_.incarnation};
   Diagnostics diagnostics_{clients_, links_, dispatcher_, table_, operations_, settings_};
   Culprits culprits_{clients_, links_, leader_, table_};
-  Sentinel sentinel_{clients_, links_, leader_, settings_, log_};
   SentinelPort sentinel_port_;
   HandOver hand_over_{clients_, sentinel_, leader_};
   Departures departures_{clients_, sentinel_.choice()};

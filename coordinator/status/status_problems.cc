@@ -348,7 +348,7 @@ void find_keys_without_log(const RingState& ring, const StatusFacts& facts, Find
       concat("there is no append-only log, so a crash of all nodes would lose ",
              is_cache ? "the protected keys of this cache, which may be locks" : "keys that may not be evicted"),
       "if they must survive that, send CONFIG SET appendonly yes to a router; each node then needs disk space for "
-      "four times its data");
+      "four times its data, and protects it once chainring status shows that its log counts");
 }
 
 // [log-fits]

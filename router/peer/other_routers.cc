@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "base/release.h"
 #include "protocol/resp.h"
 #include "protocol/wire/frame.h"
 #include "session/diagnostics/monitors.h"
@@ -82,7 +83,10 @@ std::string_view OtherRouters::tell(std::string_view encoded) {
   // See session::draw_client_ids().
   const auto is_own = [this](session::ClientId id) { return id >> 32 == clients_.facts().client_ids_from >> 32; };
   const auto redirected = decode<protocol::Redirected>(encoded);
-  if (redirected && clients_.tracking().tell_redirected(*redirected)) return kTold;
+  if (redirected && clients_.tracking().tell_redirected(*redirected)) {
+    targets_.add(redirected->told, redirected->reader);
+    return kTold;
+  }
   return redirected && is_own(redirected->told) ? kGone : ":0\r\n";
 }
 
@@ -127,6 +131,8 @@ OtherRouters::Caller* OtherRouters::on_frame(Lane& lane, std::string_view payloa
 
 void OtherRouters::send_redirected(Micros now) {
   for (protocol::Redirected& redirected : clients_.tracking().take_redirected()) {
+    const bool is_greeting = !redirected.all && redirected.keys.empty();
+    if (is_greeting && links_.transport().version().current() < kGrowthVersion) continue;
     if (!messages_.add(redirected, now)) clients_.tracking().redirect_has_failed(redirected);
   }
   for (RedirectedMessages::Message& message : messages_.take_due(now)) {
@@ -134,7 +140,9 @@ void OtherRouters::send_redirected(Micros now) {
       clients_.tracking().redirect_has_failed(message.redirected);
       continue;
     }
-    send(any_node(), Kind::redirected, messages_.router_of(message), ++last_call_, encode(message.redirected));
+    protocol::Redirected sent = message.redirected;
+    sent.reader = protocol::address_id(routers_.self());
+    send(any_node(), Kind::redirected, messages_.router_of(message), ++last_call_, encode(sent));
     messages_.sent(last_call_, std::move(message), now);
   }
 }

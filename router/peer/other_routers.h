@@ -15,6 +15,7 @@
 #include "protocol/command/command.h"
 #include "protocol/wire/channel_messages.h"
 #include "router/operation/operation.h"
+#include "router/peer/redirect_targets.h"
 #include "router/peer/redirected_messages.h"
 
 namespace chainring::router {
@@ -29,8 +30,8 @@ class OtherRouters {
     virtual void replied(std::string_view reply) = 0;  // RESP2
   };
 
-  OtherRouters(Links& links, session::Clients& clients, Incarnation self)
-      : links_(links), clients_(clients), self_(self) {}
+  OtherRouters(Links& links, session::Clients& clients, const RouterChoice& routers, Incarnation self)
+      : links_(links), clients_(clients), routers_(routers), self_(self) {}
 
   // Returns the number of the call; 0 when no node is linked, and so nobody can be asked. It has to be forgotten before
   // the caller ends.
@@ -38,6 +39,7 @@ class OtherRouters {
   void forget(uint64_t call) { calls_.erase(call); }
   // Returns the caller that has got something, if any; it may be finished now.
   Caller* on_frame(Lane& lane, std::string_view payload, Micros now);
+  void follow_routers() { targets_.follow_routers(); }  // call it for each new list of routers
   // Call it at the end of each turn: it passes on what MONITOR shows, and changes of cached keys.
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const {
@@ -68,7 +70,9 @@ class OtherRouters {
 
   Links& links_;
   session::Clients& clients_;
+  const RouterChoice& routers_;
   const Incarnation self_;
+  RedirectTargets targets_{clients_, routers_};
   std::map<uint64_t, Caller*> calls_;
   std::deque<WaitingCall> waiting_;
   size_t waiting_bytes_ = 0;

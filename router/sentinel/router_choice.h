@@ -51,6 +51,7 @@ class RouterChoice {
   [[nodiscard]] bool has_others() const;
   // Whether clients may stay at that address.
   [[nodiscard]] bool names(const Listed& router) const;
+  [[nodiscard]] bool is_up(uint64_t address_id) const { return find_up(address_id) != nullptr; }
   // Whether the leader's list still has this router as up.
   [[nodiscard]] bool others_name_self() const;
 

@@ -57,6 +57,7 @@ void Tracking::begin(Client& client, uint64_t position, Mode mode) {
   std::sort(mode.prefixes.begin(), mode.prefixes.end());
   mode.prefixes.erase(std::unique(mode.prefixes.begin(), mode.prefixes.end()), mode.prefixes.end());
   present = std::move(mode);
+  if (present.elsewhere) redirected_.push_back({client.id, present.redirect, false, {}});  // [redirect-closes]
   if (!present.broadcasts) return connections_.complete(client, position, "+OK\r\n");
   subscriptions_.confirm_later({client.id, position}, "+OK\r\n");
   connections_.hold(client, HoldReason::order);
@@ -335,7 +336,8 @@ void Tracking::tell_changed(const Client& receiver, bool instead, const std::vec
 bool Tracking::tell_redirected(const protocol::Redirected& redirected) {
   const Client* const receiver = connections_.find(redirected.told);
   if (receiver == nullptr) return false;
-  tell_changed(*receiver, true, redirected.all ? nullptr : &redirected.keys);
+  if (redirected.all || !redirected.keys.empty())
+    tell_changed(*receiver, true, redirected.all ? nullptr : &redirected.keys);
   return true;
 }
 

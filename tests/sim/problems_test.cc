@@ -366,7 +366,7 @@ TEST_CASE("Advice: a coordinator whose disk hangs is named, and is not ready", "
   const auto is_ready = [&] { return scene.world().process(host)->readiness(scene.world().local_now(host)).ok(); };
   scene.stall_disk(host, 10 * kMicrosPerSecond);
   scene.type("SET lock:a owner NX");
-  scene.follow(Problem::coordinator_behind, "check its disk", [&] { CHECK_FALSE(is_ready()); });
+  scene.follow(Problem::coordinator_behind, "check its disk", [&] { scene.wait(std::not_fn(is_ready)); });
   scene.wait(is_ready);
 }
 

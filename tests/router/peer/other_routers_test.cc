@@ -176,6 +176,9 @@ TEST_CASE("Router: another router's client is told of changed keys, until it has
   rig.pass_to(search, 1);
   rig.answer(search, "$6\r\nid=777\r\n");
   CHECK(rig.read(rig.client).ends_with("+OK\r\n"));
+  const Rig::Said greeting = rig.said(1).at(0);
+  CHECK(decode<protocol::Redirected>(greeting.tail).value().keys.empty());
+  rig.answer(greeting, ":1\r\n");
 
   // The next message that the router sends.
   const auto next_message = [&] {
@@ -195,9 +198,10 @@ TEST_CASE("Router: another router's client is told of changed keys, until it has
     rig.invalidate(1, key);
   };
   change();
-  CHECK(next_message().message.to == 0);
+  CHECK(next_message().message.to == kOtherRouter);
   rig.advance(300);  // whoever has passed it on was lost
   Rig::Said again = next_message();
+  CHECK(again.message.to == 0);
   if (GENERATE(false, true)) {  // on slow links, the wait grows until an answer is in time
     rig.advance(300);
     again = next_message();
@@ -245,6 +249,31 @@ TEST_CASE("Router: it tells its client of keys that another router's client cach
   CHECK(rig.read(rig.client).empty());
   CHECK(answer_to(id) == ":1\r\n");
   CHECK(rig.read(rig.client) == ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n");
+}
+
+TEST_CASE("Router: the target of a redirection is closed when the other router is down", "[redirect-closes]") {
+  using State = protocol::ListedRouter::State;
+  Routers rig;
+  const protocol::ListedRouter source{"127.0.0.1", 7001}, third{"127.0.0.1", 7002};
+  const auto list = [&](State of_source, State of_third) {
+    protocol::RouterList routers{true, {source, third}};
+    routers.routers[0].state = of_source;
+    routers.routers[1].state = of_third;
+    std::string frame;
+    protocol::append_frame(frame, {protocol::FrameType::routers, kWireVersion}, routers, {});
+    rig.send(rig.leader(), frame);
+    return rig.transport.state(rig.client) == FakeTransport::State::open;
+  };
+  list(State::healthy, State::healthy);
+  rig.request(rig.client, {"HELLO", "3"});
+  static_cast<void>(rig.read(rig.client));
+  rig.request(rig.client, {"CLIENT", "ID"});
+  const protocol::Redirected greeting{
+      protocol::address_id(source), std::stoull(rig.read(rig.client).substr(1)), false, {}};
+  rig.say(1, {.kind = Kind::redirected, .from = kOtherRouter, .call = 9}, encode(greeting));
+  CHECK(rig.read(rig.client).empty());
+  CHECK(list(State::healthy, State::down));
+  CHECK_FALSE(list(State::down, State::healthy));
 }
 
 TEST_CASE("Router: MONITOR shows what others ask, and others are shown what is asked here") {

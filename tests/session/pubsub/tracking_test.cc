@@ -245,6 +245,7 @@ TEST_CASE("Clients: a client of another router is told instead, once it was foun
   scene.backend.answer = [](const ClientRequest&) { return "$6\r\nid=777\r\n"; };
   CHECK(scene.ask(scene.client, "CLIENT TRACKING ON REDIRECT 777") == "+OK\r\n");
   CHECK(scene.ask(scene.client, "CLIENT GETREDIR") == ":777\r\n");
+  CHECK(scene.clients.tracking().take_redirected().at(0).keys.empty());  // so that its router knows of this one
   scene.backend.answer = nullptr;
 
   scene.ask(scene.client, "GET k");
