@@ -168,7 +168,8 @@ void Links::apply_table(const ring::Table& table, Micros now) {
   update_leader_lane();
   std::set<MemberId> wanted = members_in_chains(table);
   for (const auto& [id, node] : nodes_) {
-    if (table.member(id) != nullptr && node->lane.open() && node->keepers.use_count() > 1) wanted.insert(id);
+    const bool is_kept = also_linked_.contains(id) || (node->lane.open() && node->keepers.use_count() > 1);
+    if (is_kept && table.member(id) != nullptr) wanted.insert(id);
   }
   for (const MemberId id : wanted) {
     const protocol::TableMember& member = *table.member(id);
@@ -197,6 +198,17 @@ void Links::apply_table(const ring::Table& table, Micros now) {
     last_found_ = nullptr;
     return true;
   });
+}
+
+void Links::also_link_to(std::set<MemberId> members, const ring::Table& table, Micros now) {
+  also_linked_ = std::move(members);
+  for (const MemberId id : also_linked_) {
+    if (nodes_.contains(id)) continue;
+    const protocol::TableMember& member = *table.member(id);
+    NodeLink& node = add_node(member);
+    node.link.set_address({member.host, member.port}, now);
+    update_connection(node, now);
+  }
 }
 
 std::shared_ptr<const void> Links::keep_link(MemberId member) const {

@@ -53,6 +53,10 @@ class Links final : public session::Lanes {
   // incarnation at its address takes each link for the only one from this router, and would close the earlier one.
   void apply_table(const ring::Table& table, Micros now);
 
+  // Keeps links to these members too, although they may be in no chain. It replaces the members of the last call.
+  // REQUIRES: `table` is the one last applied, and lists them.
+  void also_link_to(std::set<MemberId> members, const ring::Table& table, Micros now);
+
   // While the result lives, apply_table() keeps the member's link although it is in no chain, unless that link has
   // closed. A backup still reads the keys that have left a node [old-state-first].
   [[nodiscard]] std::shared_ptr<const void> keep_link(MemberId member) const;
@@ -172,6 +176,7 @@ class Links final : public session::Lanes {
   std::map<MemberId, std::unique_ptr<NodeLink>> nodes_;
   std::set<MemberId> live_;  // of the table
   std::set<MemberId> staying_;
+  std::set<MemberId> also_linked_;
   boost::unordered_flat_map<ConnId, NodeLink*> by_conn_;
   mutable Lane* last_found_ = nullptr;  // by member_lane()
   protocol::Cut cut_ = 0;               // the highest cut number that a node has sent [one-cut]

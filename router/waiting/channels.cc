@@ -89,6 +89,7 @@ void Channels::announce_listeners(Micros now) {
     return lane == nullptr ? kNoConn : lane->conn();
   };
   listener_links_.update(table_.message(), kNoMember, link_to, links_.leader().conn(), now);
+  links_.also_link_to(listener_links_.nodes_in_doubt(), table_, now);
 }
 
 }  // namespace chainring::router

@@ -10,6 +10,9 @@ namespace {
 
 constexpr std::string_view kUnknownToHead = "a node served slots without knowing of the subscriptions";
 
+// So many cluster maps it takes at least until an absent node has returned, got slots, lapsed, and lost them again.
+constexpr TableVersion kMapsOfBriefReturn = 5;
+
 // A crash during a delivery is blamed on the command that publishes this message [router-crash-once].
 struct BlamedMessage {
   [[nodiscard]] RequestDigest digest() const {
@@ -177,12 +180,16 @@ void ListenerLinks::follow_link(Node& node, ConnId link, Micros now) {
 
 void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self, Micros now) {
   check_for_loss(map);
+  const bool may_hide_heads = follow_epochs(map);
+  const bool has_skipped = map.version > map_version_ + 1;
+  const bool may_hide_return = map.version >= map_version_ + kMapsOfBriefReturn;
   map_version_ = map.version;
-  std::set<MemberId> listed, live, heads, in_chains;
+  std::set<MemberId> listed, live, gone, heads, in_chains;
   for (const protocol::TableMember& member : map.members) {
     if (member.id == self) continue;
     listed.insert(member.id);
     if (is_live_member(member)) live.insert(member.id);
+    if (member.state == protocol::MemberState::gone) gone.insert(member.id);
     nodes_.try_emplace(member.id, Node{.answered_at = now});
   }
   for (const std::vector<MemberId>& chain : chains_) {
@@ -190,14 +197,39 @@ void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self,
     in_chains.insert(chain.begin(), chain.end());
   }
   for (auto& [id, node] : nodes_) {
-    node.may_have_missed |= node.heads && node.known < settled_;
     const bool was_live = std::exchange(node.is_live, live.contains(id));
+    const bool was_gone = std::exchange(node.is_gone, gone.contains(id));
+    // A node may also have been a head in the maps that this process has not seen [gap-closes].
+    const bool may_have_run = was_live || node.is_live || (may_hide_return && !was_gone);
+    const bool is_named_head = was_live && has_skipped && heads.contains(id);
+    const bool may_have_headed = node.heads || (may_have_run && may_hide_heads) || is_named_head;
+    if (may_have_headed && node.known < settled_ && !std::exchange(node.may_have_missed, true) && !node.heads)
+      node.needed_at = now;
     node.is_in_chain = in_chains.contains(id);
     if (!std::exchange(node.heads, node.is_live && heads.contains(id)) && node.heads) node.needed_at = now;
-    if (was_live && !node.is_live && std::exchange(node.may_have_missed, false))
+    if (may_have_run && !node.is_live && std::exchange(node.may_have_missed, false))
       subscriptions_.close(node.known, settled_, kUnknownToHead);
   }
   std::erase_if(nodes_, [&](const auto& node) { return !listed.contains(node.first); });
+}
+
+bool ListenerLinks::follow_epochs(const protocol::TableMessage& map) {
+  Epoch active = 0, intended = 0;
+  for (const protocol::TableRange& range : map.ranges) {
+    active = std::max(active, range.epoch);
+    intended = std::max(intended, range.next_epoch);
+  }
+  const bool may_hide_heads = map.version > map_version_ + 1 && active > next_epoch_max_;
+  next_epoch_max_ = intended == 0 ? active + 1 : std::max(active, intended);  // each intention takes the next epoch
+  return may_hide_heads;
+}
+
+std::set<MemberId> ListenerLinks::nodes_in_doubt() const {
+  std::set<MemberId> members;
+  for (const auto& [id, node] : nodes_) {
+    if (node.is_live && node.may_have_missed) members.insert(id);
+  }
+  return members;
 }
 
 // Messages are only in memory, so they are also lost when a slot comes back from a disk.

@@ -37,6 +37,8 @@ class ListenerLinks {
   // while the link to that member is down, and `leader` is kNoConn while the link to the leading coordinator is.
   void update(const protocol::TableMessage& map, MemberId self, const std::function<ConnId(MemberId)>& link_to,
               ConnId leader, Micros now);
+  // The live nodes that have yet to say whether they have missed a subscription. They need a link even in no chain.
+  [[nodiscard]] std::set<MemberId> nodes_in_doubt() const;
   [[nodiscard]] Micros next_tick() const { return due_at_; }
   [[nodiscard]] bool is_full() const { return subscriptions_.is_full() && in_use(); }
 
@@ -58,10 +60,11 @@ class ListenerLinks {
     Micros answered_at = 0;     // the last update() at which that was so
     Micros needed_at = 0;       // the same, or when it became a head, or when it was last given up
     bool is_live = false;
+    bool is_gone = false;
     bool is_in_chain = false;
     bool heads = false;  // and is live
     bool is_given_up = false;
-    bool may_have_missed = false;  // it was a head while it did not know of a confirmed subscription
+    bool may_have_missed = false;  // it may have been a head while it did not know of a confirmed subscription
     // The last cluster map under which it knew of all confirmed subscriptions, and their version at that time.
     TableVersion informed_in = 0;
     uint64_t informed_of = 0;
@@ -73,6 +76,8 @@ class ListenerLinks {
   void follow_link(Node& node, ConnId link, Micros now);
   void follow_map(const protocol::TableMessage& map, MemberId self, Micros now);
   void check_for_loss(const protocol::TableMessage& map);
+  // Returns whether some slot may have changed its chain twice since the last map.
+  [[nodiscard]] bool follow_epochs(const protocol::TableMessage& map);
   void check_for_gap(Node& node, Micros now);
   [[nodiscard]] BroadcastSources::Nodes informed_nodes(MemberId self) const;
   void settle(Micros now);
@@ -91,6 +96,7 @@ class ListenerLinks {
   TableVersion map_version_ = 0;
   TableVersion last_loss_ = 0;
   MemberId last_member_ = 0;
+  Epoch next_epoch_max_ = 0;                // a slot needs more than one change of its chain to get a higher epoch
   std::set<std::vector<MemberId>> chains_;  // those with a member that is not gone
 
   std::vector<protocol::MessageId> received_;     // by slot; empty before the first message

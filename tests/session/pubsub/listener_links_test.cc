@@ -102,6 +102,60 @@ TEST_CASE_METHOD(Subscribed, "ListenerLinks: a subscriber is closed when it may 
   CHECK(is_closed());
 }
 
+TEST_CASE_METHOD(Subscribed, "ListenerLinks: a node may have been a head in the maps that were skipped",
+                 "[gap-closes]") {
+  const auto skip_to = [&](Epoch epoch) {
+    map.version += 5;
+    map.ranges[0].epoch = epoch;
+    map.ranges[0].next_epoch = 0;
+    pass(0);
+  };
+  map.ranges[0].chain = {1};
+  SECTION("it is asked, and fails before it has answered") {
+    skip_to(1);
+    REQUIRE(links.nodes_in_doubt().empty());  // one change of a chain hides no head
+    skip_to(3);
+    CHECK(links.nodes_in_doubt() == std::set<MemberId>{2});
+    REQUIRE_FALSE(is_closed());
+    map.members[1].state = protocol::MemberState::absent;
+    next_map();
+    CHECK(is_closed());
+  }
+  SECTION("it answers that it has published nothing") {
+    skip_to(2);
+    const ConnId second = rig.connect();
+    links.update(map, kNoMember, [&](MemberId id) { return id == 1 ? link : second; }, kNoConn, now);
+    links.on_frame(second,
+                   {protocol::FrameType::listeners_known, encode(protocol::ListenersKnown{1}), 0, kWireVersion});
+    CHECK(links.nodes_in_doubt().empty());
+    CHECK_FALSE(is_closed());
+  }
+  SECTION("the first of the two changes was announced") {
+    map.ranges[0].next_epoch = 1;
+    next_map();
+    skip_to(2);
+    CHECK(links.nodes_in_doubt() == std::set<MemberId>{2});
+  }
+  SECTION("it has failed as a head") {
+    map.ranges[0].chain = {2, 1};
+    map.members[1].state = protocol::MemberState::absent;
+    skip_to(1);
+    CHECK(is_closed());
+  }
+  SECTION("it may have returned for a while") {
+    map.members[1].state = protocol::MemberState::absent;
+    next_map();
+    skip_to(2);
+    CHECK(is_closed());
+  }
+  SECTION("it had exited before") {
+    map.members[1].state = protocol::MemberState::gone;
+    next_map();
+    skip_to(2);
+    CHECK_FALSE(is_closed());
+  }
+}
+
 TEST_CASE_METHOD(Subscribed, "ListenerLinks: a former head that returns closes no later subscriber", "[gap-closes]") {
   map.ranges[0].chain = {2};
   map.members[1].state = protocol::MemberState::absent;  // so no head delays the confirmation
