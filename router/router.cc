@@ -38,7 +38,11 @@ bool may_have_lost_records(Slot slot, const ring::Table& before, const ring::Tab
   if (!before.has_ranges() || !after.has_ranges()) return false;
   const protocol::TableRange &old = before.range(slot), &range = after.range(slot);
   if (range.epoch == old.epoch) return false;
-  if (after.message().last_loss > before.version()) return true;
+  // A recovery of the coordinators counts as a loss, but the members that stay in the chain keep their records.
+  const bool was_recovered =
+      after.message().generation != before.message().generation &&
+      std::ranges::any_of(old.chain, [&](MemberId id) { return ring::contains(range.chain, id); });
+  if (after.message().last_loss > before.version()) return !was_recovered;
   const bool may_be_loaded =
       protocol::seal_of(before.message().seals, old) != nullptr || after.version() > before.version() + 1;
   return std::ranges::all_of(old.chain, [&](MemberId id) {

@@ -388,6 +388,20 @@ TEST_CASE("Router.transaction: it is not sent again to a slot that may have forg
   CHECK(sent[0].transaction.empty());
 }
 
+TEST_CASE("Router.transaction: a recovery of the coordinators that leaves its chain in place does not end it",
+          "[no-retry-after-loss]") {
+  Rig rig;
+  rig.publish(rig.table({1}, 1));
+  const ConnId client = queue(rig, {{"INCR", kLowKey}});
+  REQUIRE(rig.requests(1).size() == 1);
+  protocol::TableMessage next = rig.table({1}, 2);
+  ++next.generation;
+  next.last_loss = rig.next_version();
+  rig.publish(next);
+  rig.advance(100);
+  CHECK(rig.read(client) == "+OK\r\n+QUEUED\r\n");
+}
+
 TEST_CASE("Router.transaction: a loss in another slot does not end it", "[no-retry-after-loss]") {
   Rig rig;
   rig.publish(rig.table({1, 2}, 1));
