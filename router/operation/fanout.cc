@@ -1,6 +1,5 @@
 #include "router/operation/fanout.h"
 
-#include <map>
 #include <set>
 #include <utility>
 
@@ -61,7 +60,7 @@ void Fanout::start(Micros now) {
 // Sends one call to each linked head, for its open slots that no call has asked for yet. A head finishes the
 // slots that have begun before it gets others.
 void Fanout::ask(Micros now) {
-  std::map<Lane*, std::vector<protocol::SlotRange>> slots_of;
+  SlotsOfLanes slots_of;
   std::set<const Lane*> paging;
   for (const auto& [slot, page] : pages_) paging.insert(services_.links.lane(slot));
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <list>
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -154,6 +155,11 @@ class Operation : public session::LegOwner {
   void set_rank(session::Rank rank) { rank_ = rank; }       // of its legs; one that runs alone needs none
   void submit_leg(uint32_t leg, Place place, Leg kind, std::string_view bytes, Micros now);
   void submit_leg(uint32_t leg, Place place, uint16_t flags, std::string_view bytes, Micros now, uint64_t client = 0);
+  // Ordered by member rather than by address, so that a simulated run can be repeated.
+  struct ByMember {
+    bool operator()(const Lane* a, const Lane* b) const { return a->member() < b->member(); }
+  };
+  using SlotsOfLanes = std::map<Lane*, std::vector<protocol::SlotRange>, ByMember>;
   // Calls one head for many slots, with a command that writes nothing. REQUIRES: lane.open().
   void send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes,
                  std::optional<uint64_t> page = {});

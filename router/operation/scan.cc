@@ -1,7 +1,6 @@
 #include "router/operation/scan.h"
 
 #include <bitset>
-#include <map>
 #include <utility>
 
 #include "base/text.h"
@@ -75,7 +74,7 @@ void Scan::continue_walk(Micros now) {
 // Calls the members that serve the slots from the cursor on, up to the first slot that is not served: only the head of
 // the first run, or all heads.
 void Scan::ask_heads(Micros now) {
-  std::map<Lane*, std::vector<protocol::SlotRange>> slots_of;
+  SlotsOfLanes slots_of;
   const uint32_t first = Cursor::unpack(cursor_).slot;
   uint32_t slot = first;
   Lane* before = nullptr;
