@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "coordinator/coordinator.h"
 #include "node/node.h"
+#include "tests/sim/clients/container_calls.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/waiting_client.h"
 #include "tests/sim/faults/cut_off.h"
@@ -573,10 +574,10 @@ void Cluster::judge_waits(RunReport& report) {
   const Micros most = plan_.scenario == Scenario::calm
                           ? kCalmWaitMost
                           : kFailureWaitMost + (failed_with_two_copies_ ? coordinator::kDoubtFor : 0);
-  struct Flush {
+  struct LargeCall {
     Micros called = 0, began = 0, ended = 0;
   };
-  std::map<size_t, Flush> last_flush;  // by client
+  std::map<size_t, LargeCall> last_large_call;  // by client
   for (const Operation& operation : notebook_.operations) {
     const bool at_a_router = operation.client <= hosts_.clients().size();
     if (!at_a_router || operation.called < everybody_knows_at_) continue;
@@ -586,12 +587,13 @@ void Cluster::judge_waits(RunReport& report) {
     const auto forgotten = notebook_.forgotten_at.find(operation.place);
     const Micros ended =
         forgotten != notebook_.forgotten_at.end() ? forgotten->second : std::min(operation.returned, world_time_);
-    // What a client sends behind its FLUSHALL waits for that, even another FLUSHALL. Each has one operation per key.
-    Flush& flush = last_flush[operation.client];
+    // What a client sends behind its FLUSHALL, or behind a call that may write megabytes, waits for that call. A
+    // FLUSHALL has one operation per key.
+    LargeCall& large = last_large_call[operation.client];
     const bool is_flush = operation.kind == Operation::Kind::flush;
     const Micros began =
-        is_flush && operation.called == flush.called ? flush.began : std::max(operation.called, flush.ended);
-    if (is_flush) flush = {operation.called, began, ended};
+        is_flush && operation.called == large.called ? large.began : std::max(operation.called, large.ended);
+    if (is_flush || is_long_container_group(operation.key)) large = {operation.called, began, ended};
     const Micros waited = ended - std::min(began, ended);
     report.longest_wait = std::max(report.longest_wait, waited);
     const auto is_ahead = [&](const Notebook::AllSlotsCall& call) {

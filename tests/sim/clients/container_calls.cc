@@ -198,8 +198,10 @@ std::vector<std::string> container_groups() { return kGroups; }
 std::vector<std::string> long_container_groups() { return kLongGroups; }
 
 bool is_container_group(const std::string& group) {
-  return is_in_groups(kGroups, group) || is_in_groups(kLongGroups, group);
+  return is_in_groups(kGroups, group) || is_long_container_group(group);
 }
+
+bool is_long_container_group(const std::string& group) { return is_in_groups(kLongGroups, group); }
 
 Command draw_container_command(const std::string& group, const std::string& value, Random& random) {
   Draw draw = {.a = group + ":a", .b = group + ":b", .value = value, .number = random.below(6)};

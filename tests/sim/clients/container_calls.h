@@ -16,6 +16,7 @@ namespace chainring::sim {
 [[nodiscard]] std::vector<std::string> container_groups();
 [[nodiscard]] std::vector<std::string> long_container_groups();  // thousands of elements, in some worlds
 [[nodiscard]] bool is_container_group(const std::string& group);
+[[nodiscard]] bool is_long_container_group(const std::string& group);
 
 // A command on the group's keys. `value` is a word that no other call uses.
 [[nodiscard]] Operation::Command draw_container_command(const std::string& group, const std::string& value,
