@@ -19,9 +19,12 @@ const bySentinel = {
 };
 const ignore = () => {};
 
-// The client-side cache of node-redis, which tracks the keys that it reads.
+// The client-side cache of node-redis, which tracks the keys that it reads. The library ignores an invalidation that
+// arrives with the reply to a read from its offline queue, so that queue is off.
 function trackingCache() {
-  const client = createClient({ socket: { host: ownHost, port }, password, RESP: 3, clientSideCache: { ttl: 0 } });
+  const client = createClient({
+    socket: { host: ownHost, port }, password, RESP: 3, clientSideCache: { ttl: 0 }, disableOfflineQueue: true,
+  });
   client.on('error', ignore).connect().catch(ignore);
   return (key) => client.get(key);
 }

@@ -59,6 +59,8 @@ class BadDays(unittest.TestCase):
     def tearDown(self):
         self.crash(*self.running)
         print_logs(self.directory, "*.log")
+        for one in self.applications:
+            print(f"The application at {one.own_host.name} last saw {one.last}.")
         clean_up([one.process for one in self.applications], self.directory)
 
     def start(self, *hosts):
