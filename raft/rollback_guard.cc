@@ -42,7 +42,7 @@ bool RollbackGuard::remember(const Mark& mark) {
   return true;
 }
 
-// The mark stands still during a doubt. Otherwise a later term from one server could hide what another one knows.
+// The mark is not raised during a doubt. Otherwise a later term from one server could hide what another one knows.
 void RollbackGuard::raise_own(const Mark& own) {
   if (doubt() == 0 && marks_.front().is_before(own)) marks_.front() = own;
 }

@@ -14,8 +14,8 @@ namespace chainring {
 // neither read nor set it.
 inline constexpr std::string_view kLogOfBootstrap = "appendonly (chosen at the bootstrap)";
 
-// The choice of a coordinator with these settings. A value of appendonly that the operator has given decides. Who has
-// switched save-on-stop off wants no data on disk.
+// The choice of a coordinator with these settings. A value of appendonly that the operator has given decides. An
+// operator who has switched save-on-stop off wants no data on disk.
 [[nodiscard]] bool chooses_log(const Settings& coordinator);
 
 }  // namespace chainring

@@ -15,7 +15,7 @@ std::string Replies::refuse_growth(const Growth& growth) const {
   return group_.refuse_growth(state_.snapshot_bytes(), growth);
 }
 
-// A follower's state may still be catching up, so each term begins anew.
+// A follower's state may still be catching up, so each term starts afresh.
 void Replies::follow_memory() {
   const uint64_t limit = group_.least_memory().bytes;
   if (group_.leading()) return memory_.follow(state_.memory_bytes(limit), limit);
