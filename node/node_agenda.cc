@@ -51,7 +51,10 @@ void Node::add_request_parts() {
     wake_parts_with_work();
   };
   agenda_.add(kClients, {"clients", itself, serve_clients, [this] { return sessions_.next_tick(); }});
-  const auto send_messages = [this] { channels_.update(leader_link()); };
+  const auto send_messages = [this] {
+    channels_.update(leader_link());
+    if (sessions_.has_work()) agenda_.wake(kClients);
+  };
   agenda_.add(kChannels, {"channels", all, send_messages, [this] { return channels_.next_tick(); }});
 }
 

@@ -261,6 +261,7 @@ void Clients::flush(Now now) {
   read_ahead_->tick();
   resume_all();
   revocations_->review_logins();
+  is_unusual_ |= connections_->messages().tick();
   limits_->check_timeouts();
   limits_->evict_clients();
   for (size_t closed = 0; closed < kClosesPerTurnMax; ++closed) {
@@ -272,14 +273,15 @@ void Clients::flush(Now now) {
 
 bool Clients::has_work() const {
   return connections_->next_tick() != kNever || !turn_line_.empty() || limits_->has_too_much_memory() ||
-         room_->is_tight();
+         room_->is_tight() || connections_->messages().next_tick() != kNever;
 }
 
 Micros Clients::next_tick() const {
   if (!turn_line_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
   return std::min({connections_->next_tick(), limits_->next_tick(subscriptions_->clients() > 0), pauses_->next_tick(),
                    logins_->next_tick(), judge_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(),
-                   statistics_->next_tick(), room_->next_tick(), read_ahead_->next_tick(), end_by_});
+                   statistics_->next_tick(), room_->next_tick(), read_ahead_->next_tick(), end_by_,
+                   connections_->messages().next_tick()});
 }
 
 }  // namespace chainring::session

@@ -136,9 +136,12 @@ void Mailboxes::send_again(Incarnation process) {
   for (const Slot slot : slots(process)) mailboxes_.at(process).queues.at(slot).sent = {};
 }
 
-bool Mailboxes::awaits(Incarnation process, Slot slot, Sequence record) const {
+// A mark stands for all messages before it.
+bool Mailboxes::awaits(Incarnation process, Slot slot, Sequence first, Sequence last) const {
   const Queue* const queue = find(process, slot);
-  return queue != nullptr && (queue->letters[0].sequence() <= record || !queue->letters[0].text);
+  if (queue == nullptr) return false;
+  const auto letter = std::ranges::lower_bound(queue->letters, first, {}, &Letter::sequence);
+  return letter != queue->letters.end() && (letter->sequence() <= last || !letter->text);
 }
 
 Sequence Mailboxes::overdue_in(Incarnation process, Slot slot, Sequence record) const {

@@ -38,9 +38,9 @@ class Mailboxes {
             const std::function<void(const protocol::Delivery&, std::string_view)>& send);
   void send_again(Incarnation process);  // the next calls of send() begin with the first message
 
-  // Whether the process has yet to confirm a message up to that record.
-  [[nodiscard]] bool awaits(Incarnation process, Slot slot, Sequence record) const;
-  // The first record that calls the process overdue for all of these; 0 for none.
+  // Whether the process has yet to confirm a message of the records from `first` to `last`.
+  [[nodiscard]] bool awaits(Incarnation process, Slot slot, Sequence first, Sequence last) const;
+  // The first record that calls the process overdue for all its messages up to that record; 0 for none.
   [[nodiscard]] Sequence overdue_in(Incarnation process, Slot slot, Sequence record) const;
 
   [[nodiscard]] bool empty() const { return mailboxes_.empty(); }

@@ -1,6 +1,10 @@
 #include "node/channels/deliveries.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "protocol/slot.h"
+#include "protocol/wire/pacing.h"
 
 namespace chainring::node {
 
@@ -22,17 +26,27 @@ std::vector<protocol::Addressee> Deliveries::addressees(const Listeners::Audienc
 
 void Deliveries::send(Incarnation process, Slot slot, Sequence through) {
   if (process == view_.identity.incarnation) {
-    mailboxes_.send(process, slot, through, [this](const auto& delivery, auto text) { own_.receive(delivery, text); });
-    // The reply comes later in this turn, and learns from the mailbox that it has to wait [messages-wait].
-    if (!own_.is_full()) mailboxes_.confirm(process, slot, own_.last_received(slot));
-    return;
+    mailboxes_.send(process, slot, through, [this](const protocol::Delivery& delivery, std::string_view text) {
+      note_sent(delivery, text);
+      own_.receive(delivery, text);
+    });
+    return mailboxes_.confirm(process, slot, own_.last_received(slot));
   }
   Listeners::Process& to = listeners_.process(process, view_.now.mono);
-  if (to.is_overdue && to.is_linked() && frames_.bytes_of(to.link) > kept_bytes_max()) to.is_congested = true;
+  // No reply waits for the events of expiry, so they make no process overdue.
+  const bool is_behind = to.is_linked() && (to.is_overdue || frames_.is_silent(to.link));
+  if (is_behind && frames_.bytes_of(to.link) > kept_bytes_max()) to.is_congested = true;
   if (!to.is_linked() || to.is_congested) return;
   mailboxes_.send(process, slot, through, [&](const protocol::Delivery& delivery, std::string_view text) {
+    note_sent(delivery, text);
     frames_.deliver(to.link, delivery, text);
   });
+}
+
+void Deliveries::note_sent(const protocol::Delivery& delivery, std::string_view text) {
+  const Sequence record = delivery.head.id.sequence;
+  if (delivery.slot != last_sent_.slot || record != last_sent_.record || text.size() > last_sent_.bytes)
+    last_sent_ = {delivery.slot, record, text.size(), protocol::key_hash(delivery.channel)};
 }
 
 void Deliveries::send_headed(Incarnation process) {
@@ -50,7 +64,11 @@ void Deliveries::on_delivered(Incarnation process, const protocol::Delivered& de
   for (const auto& [slot, last] : delivered.slots) mailboxes_.confirm(process, slot, last);
   Listeners::Process& from = listeners_.process(process, view_.now.mono);
   from.is_asked = false;
-  from.full_until = delivered.is_full ? view_.now.mono + kReplyWaitMax : 0;
+  paced_.erase(process);
+  if (!delivered.paced.empty() && delivered.paced.size() <= protocol::kPacedChannelsMax) {
+    Paced& paced = paced_[process] = {delivered.paced, view_.now.mono + protocol::kPaceInterval};
+    std::ranges::sort(paced.channels);
+  }
   if (from.is_linked() && frames_.bytes_of(from.link) > kept_bytes_max()) return;
   from.is_overdue = false;
   if (std::exchange(from.is_congested, false)) send_headed(process);
@@ -59,32 +77,35 @@ void Deliveries::on_delivered(Incarnation process, const protocol::Delivered& de
 // ---- replies
 
 void Deliveries::committed(Slot slot, Sequence record, const Destination& to, std::string_view reply) {
-  std::vector<Incarnation> receivers;
-  for (const Incarnation process : mailboxes_.processes()) {
-    if (mailboxes_.awaits(process, slot, record)) receivers.push_back(process);
-    send(process, slot, record);
-  }
+  for (const Incarnation process : mailboxes_.processes()) send(process, slot, record);
   has_changed_ |= !held_.empty();  // the record may call a process overdue
   if (to.receiver == nullptr) return;
   std::vector<protocol::TransactionId> changes = large_changes(slot);
+  const Sequence first = to.follows_all ? 0 : record;
+  Line line{slot, !changes.empty(), awaited(slot, first, record, to)};
+  std::optional<uint64_t> channel;
+  if (last_sent_.slot == slot && last_sent_.record == first) channel = last_sent_.channel;
   const bool is_known = store_.chains().view(slot).head || to.link == kNoConn;
-  const bool has_room = std::ranges::none_of(receivers, [this](Incarnation id) { return is_full(id); });
-  if (has_room && is_known && changes.empty() && awaited(slot, record, to).empty())
+  const Micros now = view_.now.mono;
+  if (is_known && changes.empty() && line.processes.empty() && paced_until(channel) <= now)
     return to.receiver->release(slot, to, reply);
-  held_[slot].push_back({record, end_of_wait(), to, SharedBytes(reply), std::move(changes), view_.now.mono,
-                         view_.now.mono, std::move(receivers)});
-  held_bytes_ += sizeof(HeldReply) + reply.size();
+  hold(std::move(line), {first, record, end_of_wait(), to, SharedBytes(reply), std::move(changes), now, now, channel});
+}
+
+void Deliveries::hold(Line line, HeldReply held) {
+  held_bytes_ += sizeof(HeldReply) + held.reply.size();
+  held_[std::move(line)].push_back(std::move(held));
   has_changed_ = true;
 }
 
 // The publisher's own router is not awaited, because the reply follows the message on their link.
-std::vector<Incarnation> Deliveries::awaited(Slot slot, Sequence record, const Destination& to) const {
+std::vector<Incarnation> Deliveries::awaited(Slot slot, Sequence first, Sequence record, const Destination& to) const {
   std::vector<Incarnation> processes = mailboxes_.processes();
   std::erase_if(processes, [&](Incarnation id) {
     const Listeners::Process& process = listeners_.process(id, view_.now.mono);
     if (process.is_linked() && process.link == to.link && !process.is_congested) return true;
     const Sequence overdue = mailboxes_.overdue_in(id, slot, record);
-    return !mailboxes_.awaits(id, slot, record) || (overdue != 0 && overdue <= store_.chains().committed(slot));
+    return !mailboxes_.awaits(id, slot, first, record) || (overdue != 0 && overdue <= store_.chains().committed(slot));
   });
   return processes;
 }
@@ -112,30 +133,40 @@ bool Deliveries::waits_for_changes(Slot slot, HeldReply& held) {
   return true;
 }
 
-bool Deliveries::is_full(Incarnation process) const {
-  if (process == view_.identity.incarnation) return own_.is_full();
-  return view_.now.mono < listeners_.process(process, view_.now.mono).full_until;
+Micros Deliveries::paced_until(std::optional<uint64_t> channel) const {
+  if (!channel) return 0;
+  if (std::ranges::binary_search(own_.paced(), *channel)) return kNever;
+  Micros until = 0;
+  for (const auto& [process, paced] : paced_) {
+    if (std::ranges::binary_search(paced.channels, *channel)) until = std::max(until, paced.until);
+  }
+  return until;
 }
 
-// [messages-wait]. A full process may have stopped reading its link, and is not overdue for that.
-bool Deliveries::waits_for_room(Slot slot, HeldReply& held) {
-  if (std::ranges::none_of(held.receivers, [this](Incarnation id) { return is_full(id); })) return false;
-  if (held_bytes_ > kHeldBytesMax || !prolong(slot, held)) return false;
-  for (HeldReply& later : held_.at(slot)) prolong(slot, later);
+// [bursts-paced]. A paced reply moves to the line of its channel, so that it holds up no other one.
+bool Deliveries::release_unless_paced(const Line& line, HeldReply& held) {
+  const Micros until = std::min({paced_until(held.channel), held.held_at + protocol::kPaceInterval, held.until});
+  if (view_.now.mono >= until || held_bytes_ > kHeldBytesMax) {
+    held.to.receiver->release(line.slot, held.to, held.reply);
+    return true;
+  }
+  replies_due_ = std::min(replies_due_, until);
+  if (line.paced_channel) return false;
+  const Line paced{.slot = line.slot, .paced_channel = held.channel};
+  hold(paced, std::move(held));
   return true;
 }
 
-bool Deliveries::prolong(Slot slot, HeldReply& held) {
+void Deliveries::prolong(Slot slot, HeldReply& held) {
   const Micros now = view_.now.mono;
   replies_due_ = std::min(replies_due_, now + kMicrosPerMilli);
-  if (!view_.serving() || now >= held.held_at + kKeptForTimeouts * view_.request_timeout()) return false;
+  if (!view_.serving() || now >= held.held_at + kKeptForTimeouts * view_.request_timeout()) return;
   held.until = end_of_wait();
   if (held.to.link != kNoConn && now >= held.in_line_at + view_.request_timeout() / 4) {
     held.in_line_at = now;
     frames_.send(held.to.link, protocol::FrameType::reply,
                  protocol::Reply{held.to.request, store_.chains().epoch(slot), protocol::ReplyStatus::in_line});
   }
-  return true;
 }
 
 // When the process will have been silent for a lease; kNever while its link is sound.
@@ -145,17 +176,15 @@ Micros Deliveries::silent_from(const Listeners::Process& process) const {
 }
 
 // When the slot has another head, a router asks that one, which then does the waiting.
-bool Deliveries::settle(Slot slot, HeldReply& held) {
+bool Deliveries::settle(const Line& line, HeldReply& held) {
+  const Slot slot = line.slot;
   const Micros now = view_.now.mono;
   const bool is_head = store_.chains().view(slot).head;
   const bool is_applying = is_head && waits_for_changes(slot, held);
-  if (is_head && !is_applying && waits_for_room(slot, held)) return false;
   const bool is_late = now >= held.until || held_bytes_ > kHeldBytesMax;
-  const std::vector<Incarnation> processes = awaited(slot, held.record, held.to);
-  if (is_head ? !is_applying && processes.empty() : held.to.link == kNoConn && is_late) {
-    held.to.receiver->release(slot, held.to, held.reply);
-    return true;
-  }
+  const std::vector<Incarnation> processes = awaited(slot, held.first, held.record, held.to);
+  if (is_head ? !is_applying && processes.empty() : held.to.link == kNoConn && is_late)
+    return release_unless_paced(line, held);
   if ((!is_head && held.to.link != kNoConn) || now >= held.until + view_.request_timeout()) {
     held.to.receiver->unsettled(slot, held.to);
     return true;
@@ -169,7 +198,7 @@ bool Deliveries::settle(Slot slot, HeldReply& held) {
     if (!process.is_overdue) replies_due_ = std::min(replies_due_, silent_at);
   }
   // A chain of one member has committed the record at once.
-  if (record_overdue(slot, held.record, processes)) return settle(slot, held);
+  if (record_overdue(slot, held.record, processes)) return settle(line, held);
   replies_due_ = std::min(replies_due_, held.until + (now < held.until ? 0 : view_.request_timeout()));
   return false;
 }
@@ -194,11 +223,15 @@ bool Deliveries::record_overdue(Slot slot, Sequence record, const std::vector<In
 void Deliveries::settle_replies() {
   replies_due_ = kNever;
   silences_ = frames_.silences();
-  for (auto& [slot, replies] : held_) {
-    for (; !replies.empty() && settle(slot, replies.front()); replies.pop_front())
-      held_bytes_ -= sizeof(HeldReply) + replies.front().reply.size();
+  std::erase_if(paced_, [this](const auto& one) { return one.second.until <= view_.now.mono; });
+  for (auto& [line, replies] : held_) {
+    for (; !replies.empty(); replies.pop_front()) {
+      const size_t bytes = sizeof(HeldReply) + replies.front().reply.size();
+      if (!settle(line, replies.front())) break;
+      held_bytes_ -= bytes;
+    }
   }
-  std::erase_if(held_, [](const auto& slot) { return slot.second.empty(); });
+  std::erase_if(held_, [](const auto& line) { return line.second.empty(); });
   has_changed_ = false;
 }
 
@@ -235,7 +268,6 @@ void Deliveries::update() {
   if (std::exchange(table_version_, view_.table.version()) != view_.table.version()) {
     for (const Incarnation process : mailboxes_.processes()) send_headed(process);
   }
-  if (own_.in_use() && !held_.empty()) ask(view_.identity.incarnation);
   settle_replies();
   unasked_bytes_ += mailboxes_.take_new_bytes();
   if (now >= ask_at_ || unasked_bytes_ > kUnaskedBytesMax) {

@@ -1,8 +1,14 @@
 // Sends the messages in a node's mailboxes to the listening processes, and collects their confirmations
-// [messages-kept]. It holds the reply to a publisher until these processes have the message [reply-follows-message].
+// [messages-kept]. It holds the reply to a publisher until these processes have the message [reply-follows-message],
+// and while one of them paces its channel [bursts-paced].
 //
 // Thread-safety: none; one owner. What the constructor gets is not owned and outlives it.
 #pragma once
+
+#include <compare>
+#include <map>
+#include <optional>
+#include <vector>
 
 #include "node/channels/listeners.h"
 #include "node/member/node_view.h"
@@ -53,26 +59,49 @@ class Deliveries final : public MessageCarrier {
 
  private:
   struct HeldReply {
+    Sequence first = 0;  // its messages are in the records from this one to the next
     Sequence record = 0;
     Micros until = 0;
     Destination to;
     SharedBytes reply;
     std::vector<protocol::TransactionId> changes;  // the large ones that are not applied yet
     Micros held_at = 0;
-    Micros in_line_at = 0;                    // when the router was last told to wait on
-    std::vector<Incarnation> receivers = {};  // of its messages
+    Micros in_line_at = 0;            // when the router was last told to wait on
+    std::optional<uint64_t> channel;  // see LastSent
+  };
+  // Replies wait behind each other only if they wait for the same [held-apart].
+  struct Line {
+    Slot slot = 0;
+    bool has_changes = false;
+    std::vector<Incarnation> processes = {};
+    std::optional<uint64_t> paced_channel = {};
+    friend std::strong_ordering operator<=>(const Line&, const Line&) = default;
+  };
+  // The last record of which a message was sent. The hash of the channel of its longest message stands for all.
+  struct LastSent {
+    Slot slot = 0;
+    Sequence record = 0;
+    size_t bytes = 0;
+    uint64_t channel = 0;
+  };
+  struct Paced {
+    std::vector<uint64_t> channels;  // ascending
+    Micros until = 0;                // unless the process names them again
   };
 
   void send(Incarnation process, Slot slot, Sequence through);
+  void note_sent(const protocol::Delivery& delivery, std::string_view text);
   void send_headed(Incarnation process);
-  [[nodiscard]] std::vector<Incarnation> awaited(Slot slot, Sequence record, const Destination& to) const;
+  [[nodiscard]] std::vector<Incarnation> awaited(Slot slot, Sequence first, Sequence record,
+                                                 const Destination& to) const;
+  [[nodiscard]] Micros paced_until(std::optional<uint64_t> channel) const;  // 0 if it is not paced
   [[nodiscard]] Micros silent_from(const Listeners::Process& process) const;
-  [[nodiscard]] bool settle(Slot slot, HeldReply& held);  // returns false while it has to wait
+  [[nodiscard]] bool settle(const Line& line, HeldReply& held);  // returns false while it has to wait in this line
+  [[nodiscard]] bool release_unless_paced(const Line& line, HeldReply& held);
   [[nodiscard]] std::vector<protocol::TransactionId> large_changes(Slot slot) const;
   [[nodiscard]] bool waits_for_changes(Slot slot, HeldReply& held);
-  [[nodiscard]] bool is_full(Incarnation process) const;
-  [[nodiscard]] bool waits_for_room(Slot slot, HeldReply& held);
-  bool prolong(Slot slot, HeldReply& held);  // returns false if the reply has been held for too long
+  void hold(Line line, HeldReply held);
+  void prolong(Slot slot, HeldReply& held);
   [[nodiscard]] Micros end_of_wait() const {
     return view_.now.mono + std::min(kReplyWaitMax, view_.request_timeout() / 4);
   }
@@ -89,7 +118,9 @@ class Deliveries final : public MessageCarrier {
   ReplyFrames& frames_;
   Listeners& listeners_;
   session::ListenerLinks& own_;
-  std::map<Slot, Fifo<HeldReply>> held_;
+  std::map<Line, Fifo<HeldReply>> held_;
+  std::map<Incarnation, Paced> paced_;
+  LastSent last_sent_;
   size_t held_bytes_ = 0;
   size_t unasked_bytes_ = 0;
   bool has_changed_ = false;

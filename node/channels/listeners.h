@@ -36,7 +36,6 @@ class Listeners {
     bool is_asked = false;
     bool is_overdue = false;    // a reply has waited for it in vain, and it has not caught up since
     bool is_congested = false;  // its link is full, so its messages stay in the mailbox
-    Micros full_until = 0;      // its publishers wait [messages-wait]
     [[nodiscard]] bool is_linked() const { return unlinked_at == kNever; }
   };
   // An unknown process counts as unlinked from `now` on. Lifetime: until forget_unlinked().

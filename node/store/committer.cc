@@ -273,7 +273,9 @@ Sequence Committer::append_with(RecordMessages messages, LocalRecord& record, st
                                                        std::string_view reply) {
   if (carrier_ == nullptr || record == 0 || (chains_.mailboxes().empty() && !carrier_->expects_messages(slot)))
     return send_when(slot, record, to, reply);
-  carry_when(slot, chains_.applied(slot), to, reply);  // the messages of a retried large change are in later records
+  Destination carried = to;
+  carried.follows_all = record != chains_.applied(slot);  // the messages of a retried large change are in later records
+  carry_when(slot, chains_.applied(slot), carried, reply);
 }
 
 void Committer::carry_when(Slot slot, Sequence record, const Destination& to, std::string_view reply) {

@@ -5,6 +5,7 @@
 
 #include <compare>
 
+#include "base/release.h"
 #include "protocol/wire/channel_messages.h"
 
 namespace chainring::protocol {
@@ -83,8 +84,12 @@ struct Delivered {
     void fields(auto& a) { a(slot, last); }
   };
   std::vector<OfSlot> slots;
-  bool is_full = false;  // of unread messages, so that their publishers have to wait [messages-wait]
-  void fields(auto& a) { a(slots, is_full); }
+  bool is_full = false;              // only release 0.6.0 sets it, and nobody waits for that
+  std::vector<uint64_t> paced = {};  // the key_hash() of all its channels whose publishers wait [bursts-paced]
+  void fields(auto& a) {
+    a(slots, is_full);
+    if (a.version() >= kGrowthVersion) a(paced);
+  }
 };
 
 // Precedes the first ListenersKnown of a link. The node may have published messages while it knew the receiver's

@@ -34,7 +34,7 @@ void ReplyFlow::tick(Micros now, Micros rerouted_at) {
   rerouted_at_ = rerouted_at;
   is_flooded_ = room_.is_flooded();
   // Replies that wait for earlier ones cannot leave unless the links are read [oldest-passes].
-  const bool can_drain = room_.is_half_full() || room_.is_full_of_messages();
+  const bool can_drain = room_.is_half_full();
   for (Lane* const lane : links_.open_node_lanes()) lane->set_reading(!is_flooded_ || !can_drain);
   due_at_ = std::min(due_at_, review_at_ + kMicrosPerMilli);
   if (now < review_at_) return;

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "router/waiting/blocking.h"
+#include "session/client/message_backlog.h"
 #include "session/pubsub/subscriptions.h"
 #include "session/pubsub/tracking.h"
 
@@ -50,8 +51,13 @@ bool Channels::publish_here(const session::ClientRequest& request, Micros now) {
   const Leases& leases = leases_[static_cast<size_t>(message.kind)];
   const auto lease = leases.find(message.channel);
   if (!request.alone || lease == leases.end() || now >= lease->second) return false;
+  if (!listener_links_.paced().empty()) return false;   // only a head makes a publisher wait [bursts-paced]
   if (!clients_.users().is_current(now)) return false;  // a node has to check the revision [requests-state-revision]
-  clients_.complete(request.ticket, concat(":", clients_.subscriptions().deliver(message), "\r\n"));
+  session::MessageBacklog& backlog = clients_.subscriptions().backlog();
+  backlog.begin_delivery();
+  const int64_t reached = clients_.subscriptions().deliver(message);
+  backlog.end_delivery(message.channel);
+  clients_.complete(request.ticket, concat(":", reached, "\r\n"));
   return true;
 }
 

@@ -11,6 +11,7 @@
 #include "session/client/arrivals.h"
 #include "session/client/backend.h"
 #include "session/client/holds.h"
+#include "session/client/reading_pace.h"
 #include "session/client/reply_queue.h"
 #include "session/client/transaction.h"
 #include "session/client/turn_share.h"
@@ -108,6 +109,13 @@ struct Client {
     uint64_t taken_bytes = 0;     // of the written ones, as last seen
     Micros unread_since = kNever;
   } memory;
+
+  // The output that it has not requested. MessageBacklog keeps these figures, which are never too small.
+  struct {
+    size_t unread_bytes = 0;
+    size_t own_bytes = 0;  // the memory that these take for it alone, beside Client::memory.counted_bytes
+    ReadingPace pace;
+  } messages;
 
   struct Login {
     bool authenticated = false;

@@ -191,22 +191,6 @@ void Connections::end_delay(Client& client) {
   if (std::exchange(client.state.output_delayed, false)) env_.transport.end_delay(client.conn);
 }
 
-// Thousands of clients may get bytes that they cannot share before Room looks at the budget again. The counted memory
-// includes output that has left, so it is counted again before anybody is closed.
-bool Connections::overflows_with_message(const Client& client, size_t bytes) {
-  constexpr size_t kShortOutputMax = 4096;
-  const MemoryBudget& budget = env_.settings.memory_budget();
-  const auto bytes_max = static_cast<size_t>(budget.clients);
-  const auto overflows = [&] { return beyond_idle(client_bytes_ - message_bytes_) / 3 * 2 > bytes_max; };
-  if (!overflows() || !budget.is_strict || client.options.no_evict || output_memory(client) + bytes <= kShortOutputMax)
-    return false;
-  if (replied_bytes_ - accounted_at_ > bytes_max / 8) {
-    accounted_at_ = replied_bytes_;
-    for (const auto& [id, other] : by_id_) account(*other);
-  }
-  return overflows();
-}
-
 void Connections::evict(Client& client, std::string_view why) {
   env_.log.stranger_warning(
       concat("closed client ", client.id, " at ", env_.transport.peer_name(client.conn), ": it held ",
@@ -232,9 +216,9 @@ void Connections::push_to(Client& client, const auto& bytes, std::optional<uint6
 void Connections::push(ClientId id, std::string_view bytes, std::optional<uint64_t> behind) {
   Client* const client = find_alive(id);
   if (client == nullptr || client->replies.is_cut_off()) return;
-  if (overflows_with_message(*client, bytes.size())) return evict(*client, "its output could not be slowed down");
+  if (!messages_.admits(*client, bytes.size())) return;
   push_to(*client, bytes, behind);
-  add_memory(*client, bytes.size());
+  messages_.note_pushed(*client, bytes.size(), bytes.size());
 }
 
 // A short output leaves faster as a copy. The copies of all clients take at most a sixteenth of the budget.
@@ -245,18 +229,16 @@ void Connections::push(ClientId id, CommonMessage& message, std::optional<uint64
   const auto copies_max = static_cast<size_t>(std::min(env_.settings.memory_budget().clients / 16, kAllCopiesBytesMax));
   const size_t unread = unread_bytes(*client) + message.bytes.size();
   if (unread <= kOutputLowWater && unread * by_id_.size() <= copies_max) return push(id, message.bytes, behind);
-  if (overflows_with_message(*client, 0)) return evict(*client, "its output could not be slowed down");
-  const size_t own_before = output_memory(*client), stored_before = messages_.bytes();
+  if (!messages_.admits(*client, 0)) return;
+  const size_t own_before = output_memory(*client);
   push_to(*client, messages_.store(message), behind);
-  add_memory(*client, output_memory(*client) - own_before);
-  replied_bytes_ += messages_.bytes() - stored_before;
-  account_messages();
+  messages_.note_pushed(*client, message.bytes.size(), std::max(output_memory(*client), own_before) - own_before);
 }
 
 void Connections::on_drained(Client& client) {
   client.memory.output_bytes = env_.transport.unsent(client.conn);
   check_output(client);
-  account_messages();
+  client.messages.pace.note_caught_up();
   account(client);
   remove_if_done(client);
   release_for_backlog(client);
@@ -406,13 +388,13 @@ size_t Connections::unread_bytes(const Client& client) const {
 }
 
 size_t Connections::client_memory() const {
-  size_t bytes = messages_.bytes();
+  size_t bytes = messages_.store().bytes();
   for (const auto& [id, client] : by_id_) bytes += memory_of(*client);
   return bytes;
 }
 
 void Connections::account(Client& client) {
-  const size_t bytes = memory_of(client);
+  const size_t bytes = memory_of(client) - (client.messages.unread_bytes == 0 ? 0 : messages_.recount(client));
   client_bytes_ += bytes - client.memory.counted_bytes;
   client.memory.counted_bytes = bytes;
 }

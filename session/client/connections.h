@@ -11,6 +11,7 @@
 #include "protocol/split_reply.h"
 #include "session/client/client.h"
 #include "session/client/latency_events.h"
+#include "session/client/message_backlog.h"
 #include "session/client/message_store.h"
 #include "session/client/pipeline_queue.h"
 #include "session/client/statistics.h"
@@ -152,24 +153,22 @@ class Connections {
   [[nodiscard]] size_t memory_of(const Client& client) const;      // without the stored messages
   [[nodiscard]] size_t output_memory(const Client& client) const;  // the part of that for replies and messages
   [[nodiscard]] size_t unread_bytes(const Client& client) const;   // its replies and messages, stored ones included
-  [[nodiscard]] const MessageStore& messages() const { return messages_; }
-  void account_messages() { client_bytes_ += messages_.bytes() - std::exchange(message_bytes_, messages_.bytes()); }
-  // Room sets this while publishers have to wait [messages-wait].
-  void set_full_of_messages(bool is_full) { is_full_of_messages_ = is_full; }
-  [[nodiscard]] bool is_full_of_messages() const { return is_full_of_messages_; }
-  [[nodiscard]] size_t client_memory() const;                            // of all of them
-  [[nodiscard]] size_t counted_memory() const { return client_bytes_; }  // the same, cheap, and never too small
-  void account(Client& client);                                          // updates the memory that is counted for it
+  [[nodiscard]] MessageBacklog& messages() { return messages_; }
+  [[nodiscard]] size_t client_memory() const;  // of all of them
+  // The same, cheap, and never too small.
+  [[nodiscard]] size_t counted_memory() const { return client_bytes_ + messages_.bytes(); }
+  void account(Client& client);  // updates the memory that is counted for it
   // A reply to the client is gathered from parts, and these take `now` bytes instead of `before`.
   void count_parts(ClientId id, size_t before, size_t now);
   void discount(Client& client) {
     client_bytes_ -= std::exchange(client.memory.counted_bytes, 0);
     promised_bytes_ -= std::exchange(client.memory.promised_bytes, 0);
+    messages_.discount(client);
   }
   // Its requests in flight, and the replies that they are expected to get.
   [[nodiscard]] static size_t awaited_bytes(const Client& client);
   void promise(Client& client, size_t input_bytes);  // updates Client::memory.promised_bytes
-  [[nodiscard]] size_t bytes_in_flight() const { return client_bytes_ + promised_bytes_; }
+  [[nodiscard]] size_t bytes_in_flight() const { return client_bytes_ + promised_bytes_; }  // without messages
   // The part of `bytes` that exceeds what all clients take when they are idle.
   [[nodiscard]] size_t beyond_idle(size_t bytes) const { return bytes - std::min(bytes, by_id_.size() * kClientBytes); }
   [[nodiscard]] uint64_t replied_bytes() const { return replied_bytes_; }  // ever; an early reply counts twice
@@ -189,7 +188,6 @@ class Connections {
   [[nodiscard]] std::string_view handle_errors(Client& client, uint64_t position, std::string_view reply);
   [[nodiscard]] std::string_view fail_as_redis(Client& client, uint64_t position, std::string_view error);
   void count_errors(Client& client, uint64_t position, std::string_view reply);
-  [[nodiscard]] bool overflows_with_message(const Client& client, size_t bytes);
   void push_to(Client& client, const auto& bytes, std::optional<uint64_t> behind);
   void end_delay(Client& client);
   void hold_for_window(Client& client);
@@ -227,10 +225,7 @@ class Connections {
   bool has_surprise_ = false;
   Counters counters_;
   RecentLoad recent_;
-  MessageStore messages_;
-  size_t message_bytes_ = 0;   // their part of client_bytes_
-  uint64_t accounted_at_ = 0;  // replied_bytes_ when overflows_with_message() last counted all clients
-  bool is_full_of_messages_ = false;
+  MessageBacklog messages_{env_, *this};
 };
 
 }  // namespace chainring::session

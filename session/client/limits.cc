@@ -79,23 +79,21 @@ void Limits::evict_clients() {
   const size_t limit = std::max(static_cast<size_t>(bytes), kClientMemoryLimitMin);
   memory_max_ = limit;
   if (!has_too_much_memory()) return;
-  connections_.account_messages();
   std::vector<Client*> evictable;
   for (const auto& [id, client] : connections_.by_id()) {
     connections_.account(*client);
     if (client->state.dead) connections_.discount(*client);
     if (!client->options.no_evict && !client->state.dead) evictable.push_back(client);
   }
-  const auto used_by = [this](const Client* one) {
-    return std::max(one->memory.counted_bytes, connections_.unread_bytes(*one));
-  };
+  const auto own = [](const Client* one) { return one->memory.counted_bytes + one->messages.own_bytes; };
+  const auto used_by = [&](const Client* one) { return std::max(own(one), connections_.unread_bytes(*one)); };
   std::ranges::sort(evictable, std::greater(), [&](const Client* one) { return std::pair(used_by(one), one->id); });
   // Stored messages are freed only when their readers are gone. So the clients with fewer of them wait for the next
   // call.
   size_t bytes_min = 0;
   for (Client* client : evictable) {
     if (connections_.counted_memory() <= limit || used_by(client) < bytes_min) return;
-    if (bytes_min == 0 && used_by(client) > client->memory.counted_bytes) bytes_min = used_by(client) / 8 * 7;
+    if (bytes_min == 0 && used_by(client) > own(client)) bytes_min = used_by(client) / 8 * 7;
     env_.log.stranger_warning(concat("closed client ", client->id, " at ", env_.transport.peer_name(client->conn),
                                      ": it used ", used_by(client),
                                      " bytes, and the total of all clients exceeded maxmemory-clients"));

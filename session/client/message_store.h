@@ -3,7 +3,7 @@
 // Short messages for the same clients follow each other in one block, so a client that is behind needs one share for
 // many of them. A block is freed when its last share ends, which may be after the end of the store.
 //
-// Thread-safety: none. Units: bytes. Room limits its size [messages-wait].
+// Thread-safety: none. Units: bytes. MessageBacklog limits its size.
 #pragma once
 
 #include <array>

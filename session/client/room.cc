@@ -17,19 +17,13 @@ constexpr std::string_view kNeverFits =
 
 size_t bytes_of(const Client& client) { return client.memory.counted_bytes + client.memory.promised_bytes; }
 
-// No request of its own causes its output, so other clients have to wait to slow that down.
-bool gets_messages(const Client& client) {
-  return client.listens || (client.last_command != nullptr && client.last_command->id == protocol::CommandId::monitor);
-}
-
 }  // namespace
 
 void Room::follow_settings() {
   const int64_t budget = env_.settings.memory_budget().clients;
   half_ = budget == MemoryBudget::kUnlimited ? SIZE_MAX : static_cast<size_t>(budget) / 2;
   const size_t idle_bytes = is_limited() ? connections_.by_id().size() * Connections::kClientBytes : 0;
-  tight_from_ =
-      line_.empty() && readers_.empty() && publishers_.empty() && !is_full_of_messages() ? half_ + idle_bytes : 0;
+  tight_from_ = line_.empty() && readers_.empty() ? half_ + idle_bytes : 0;
 }
 
 size_t Room::share() const { return std::max(half_ / 2 / (connections_.by_id().size() + 1), kShareBytesMin); }
@@ -46,12 +40,6 @@ bool Room::must_read_first(const Client& client) const {
 // A node makes its replies at once. A router gets them from its links, which it stops reading in a flood.
 [[gnu::noinline]] bool Room::admits(Client& client, const protocol::CommandSpec& command) {
   using protocol::Routing;
-  if (protocol::publishes(command) && is_full_of_messages()) {  // [messages-wait]
-    connections_.hold(client, HoldReason::room);
-    publishers_.push_back(client.id);
-    tight_from_ = 0;
-    return false;
-  }
   const bool makes_reply =
       !env_.role.fronts_cluster && command.routing != Routing::session && command.routing != Routing::coordinator;
   if (!makes_reply || !is_flooded()) return client.memory.reserved_bytes != 0 || take(client, 0);
@@ -148,7 +136,6 @@ void Room::recount() {
   replied_bytes_ = connections_.replied_bytes();
   recount_at_ = env_.now.mono + static_cast<Micros>(connections_.by_id().size() / 2);
   const size_t light = share();
-  size_t early_stored = 0;
   for (const auto& [id, client] : connections_.by_id()) {
     if (client->state.dead) {
       connections_.discount(*client);
@@ -156,14 +143,11 @@ void Room::recount() {
     }
     connections_.account(*client);
     connections_.promise(*client, env_.transport.input(client->conn).size());
-    const size_t unsent = env_.transport.output_memory(client->conn);
-    const size_t replies = connections_.output_memory(*client);
+    const size_t replies = connections_.output_memory(*client) - client->messages.own_bytes;
+    const size_t unsent = std::min(env_.transport.output_memory(client->conn), replies);
     totals_.replies += replies;
     totals_.early += replies - unsent;
-    early_stored += client->replies.common_bytes();
-    if (gets_messages(*client)) {
-      totals_.messages += unsent;
-    } else if (senders_.contains(id)) {
+    if (senders_.contains(id)) {
       totals_.of_senders += unsent;
     } else if (bytes_of(*client) > light) {
       totals_.draining += replies + Connections::awaited_bytes(*client);
@@ -171,16 +155,8 @@ void Room::recount() {
     }
     connections_.note_reading(*client);
   }
-  connections_.account_messages();
-  const size_t stored = connections_.messages().bytes();
-  early_stored = std::min(early_stored, stored);
   totals_.draining -= totals_.exempt;
   totals_.replies -= totals_.exempt;
-  totals_.replies += stored;
-  totals_.early += early_stored;
-  totals_.messages += stored - early_stored;
-  connections_.set_full_of_messages(totals_.messages > half_);
-  if (is_full_of_messages()) tight_from_ = 0;
 }
 
 bool Room::is_stalled(const Client& client) const {
@@ -211,7 +187,7 @@ void Room::spare_paused_senders(std::vector<Client*>& culprits) const {
 
 // [only-stalled-closed]. The largest clients go first, until the others have room.
 void Room::close_stalled() {
-  if (!has_flood() && line_.empty() && !holds_requests_ && senders_.empty() && !is_full_of_messages()) return;
+  if (!has_flood() && line_.empty() && !holds_requests_ && senders_.empty()) return;
   const bool overflows = totals_.early / 4 > half_ && env_.settings.memory_budget().is_strict;
   const size_t light = share();
   std::vector<Client*> culprits;
@@ -219,11 +195,7 @@ void Room::close_stalled() {
     if (client->state.dead) continue;
     const bool cannot_wait = overflows && client->replies.waiting_bytes() > light;
     if (!cannot_wait && !is_stalled(*client)) continue;
-    const size_t unread = connections_.unread_bytes(*client);
-    const bool holds_messages =
-        unread > connections_.output_memory(*client) && (unread > light || is_full_of_messages());
-    if (holds_messages ||
-        (has_flood() ? client->memory.counted_bytes > 2 * Connections::kClientBytes : bytes_of(*client) > light))
+    if (has_flood() ? client->memory.counted_bytes > 2 * Connections::kClientBytes : bytes_of(*client) > light)
       culprits.push_back(client);
   }
   spare_paused_senders(culprits);
@@ -243,29 +215,6 @@ void Room::close_stalled() {
   if (culprits.empty()) return;
   recount();
   call_waiters();
-}
-
-// Some messages have no publisher that could wait, such as the events of expiry at a node. One large message closes
-// nobody.
-void Room::close_furthest_behind() {
-  if (totals_.messages <= 4 * half_ + connections_.messages().largest_block()) return;
-  std::vector<std::pair<size_t, Client*>> readers;
-  size_t most = 0;
-  for (const auto& [id, client] : connections_.by_id()) {
-    if (!gets_messages(*client) || client->options.no_evict) continue;
-    readers.emplace_back(connections_.unread_bytes(*client), client);
-    most = std::max(most, readers.back().first);
-  }
-  for (const auto& [unread, client] : readers) {
-    if (!client->state.dead && unread > std::max(most / 4 * 3, share()))
-      connections_.evict(*client, "its output could not be slowed down");
-  }
-}
-
-void Room::call_publishers() {
-  for (const ClientId id : std::exchange(publishers_, {})) {
-    if (Client* const client = connections_.find_alive(id)) connections_.release(*client, HoldReason::room);
-  }
 }
 
 // [oldest-passes]: unfinished requests may fill the budget, and only more input can finish them.
@@ -338,8 +287,6 @@ void Room::tick() {
   recount();
   call_waiters();
   close_stalled();
-  if (!is_full_of_messages()) call_publishers();
-  if (is_full_of_messages() && env_.settings.memory_budget().is_strict) close_furthest_behind();
   follow_settings();
   due_at_ = is_tight() ? std::max(recount_at_, env_.now.mono + kRoomCheckInterval) : kNever;
 }

@@ -49,10 +49,8 @@ class Room {
   [[nodiscard]] bool is_jammed() { return is_flooded() && totals_.early / 2 > half_; }
   // Whether replies that clients could read fill half of it. The role says when requests wait for that reason.
   [[nodiscard]] bool is_half_full() const {
-    return is_tight() && totals_.replies > half_ + totals_.messages + totals_.early + totals_.of_senders;
+    return is_tight() && totals_.replies > half_ + totals_.early + totals_.of_senders;
   }
-  // Whether messages that clients could read fill half of it [messages-wait].
-  [[nodiscard]] bool is_full_of_messages() const { return connections_.is_full_of_messages(); }
   void set_holds_requests(bool holds) { holds_requests_ = holds; }
   // Whether the client has to read its replies before it gets more.
   [[nodiscard]] bool must_read_first(const Client& client) const;
@@ -73,7 +71,6 @@ class Room {
   struct Totals {
     size_t replies = 0;
     size_t early = 0;       // of the replies, those that wait for earlier ones
-    size_t messages = 0;    // and what subscribers and monitors could read
     size_t of_senders = 0;  // and that of senders_
     size_t exempt = 0;      // the longest output, which counts only against a strict budget
     size_t draining = 0;    // what heavy clients will free without sending more
@@ -91,8 +88,6 @@ class Room {
   void recount();
   void spare_paused_senders(std::vector<Client*>& culprits) const;
   void close_stalled();
-  void close_furthest_behind();
-  void call_publishers();
   [[nodiscard]] bool has_left(const Client& client) const;
   void put_leftovers_last();
   void call_waiters();
@@ -104,10 +99,9 @@ class Room {
   std::deque<Waiter> line_;
   std::map<ClientId, protocol::RequestSkipper> refused_;
   std::set<ClientId> senders_;
-  std::vector<ClientId> readers_;     // they wait until they have read their own replies
-  std::vector<ClientId> publishers_;  // they wait until subscribers have read
-  ClientId exceeding_ = 0;            // the last client that was allowed to exceed the budget
-  Totals totals_;                     // as of the last recount(), like the next one
+  std::vector<ClientId> readers_;  // they wait until they have read their own replies
+  ClientId exceeding_ = 0;         // the last client that was allowed to exceed the budget
+  Totals totals_;                  // as of the last recount(), like the next one
   uint64_t replied_bytes_ = 0;
   Micros recount_at_ = 0;  // at the earliest
   Micros due_at_ = kNever;

@@ -74,21 +74,23 @@ void ListenerLinks::receive(const protocol::Delivery& delivery, std::string_view
   if (delivery.head.content == protocol::MessageContent::lost) {
     subscriptions_.close(0, delivery.to.version, "a node could not keep the messages for this process any longer");
   } else if (delivery.head.content == protocol::MessageContent::text) {
+    subscriptions_.backlog().begin_delivery();
     subscriptions_.deliver_kept(delivery.with_text(text), delivery.to.version, delivery.to.is_overdue);
+    subscriptions_.backlog().end_delivery(delivery.channel);
   }
   if (delivery.to.is_overdue) subscriptions_.close_mixed();
 }
 
-void ListenerLinks::send_confirmations(Micros now) {
-  if (is_full() != (repeat_full_at_ != kNever) || now >= repeat_full_at_) {
-    repeat_full_at_ = is_full() ? now + kFullInterval : kNever;
+void ListenerLinks::send_confirmations() {
+  if (told_paced_ != paced()) {  // [bursts-paced]
+    told_paced_ = paced();
     for (const auto& [id, node] : nodes_) {
       if (node.link != kNoConn) unconfirmed_.try_emplace(node.link);
     }
   }
   for (const auto& [link, slots] : std::exchange(unconfirmed_, {})) {
     protocol::Delivered delivered;
-    delivered.is_full = is_full();
+    delivered.paced = told_paced_;
     for (const Slot slot : slots) {
       if (slot < kSlotCount) delivered.slots.push_back({slot, last_received(slot)});
     }
@@ -136,8 +138,8 @@ void ListenerLinks::on_missed(ConnId link, const protocol::ListenersMissed& miss
 
 void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
                            const std::function<ConnId(MemberId)>& link_to, ConnId leader, Micros now) {
-  send_confirmations(now);
-  due_at_ = is_full() ? now + kFullInterval / 10 : kNever;
+  send_confirmations();
+  due_at_ = kNever;
   if (map.version != map_version_) follow_map(map, self, now);
   // Until a map names the first heads, one node without a link stands for them.
   if (chains_.empty() && std::ranges::all_of(map.ranges, [](const auto& range) { return range.epoch == 0; }))

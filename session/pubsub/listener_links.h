@@ -21,8 +21,6 @@ class ListenerLinks {
   static constexpr Micros kPatience = 500 * kMicrosPerMilli;
   // A head does so for this many times request-timeout-ms. Then the subscribers are closed.
   static constexpr Micros kCutOffTimeouts = 2;
-  // A process that is full of messages says so to all nodes at this interval [messages-wait].
-  static constexpr Micros kFullInterval = 100 * kMicrosPerMilli;
 
   ListenerLinks(Subscriptions& subscriptions, Tracking& tracking, Transport& transport)
       : subscriptions_(subscriptions), transport_(transport), broadcasts_(subscriptions, tracking, transport) {}
@@ -40,7 +38,7 @@ class ListenerLinks {
   // The live nodes that have yet to say whether they have missed a subscription. They need a link even in no chain.
   [[nodiscard]] std::set<MemberId> nodes_in_doubt() const;
   [[nodiscard]] Micros next_tick() const { return due_at_; }
-  [[nodiscard]] bool is_full() const { return subscriptions_.is_full() && in_use(); }
+  [[nodiscard]] const std::vector<uint64_t>& paced() const { return subscriptions_.backlog().paced(); }
 
   // Takes listeners_known, listeners_missed, delivered_wanted, delivery and published. Returns the message in the
   // frame, if it has one.
@@ -81,7 +79,7 @@ class ListenerLinks {
   void check_for_gap(Node& node, Micros now);
   [[nodiscard]] BroadcastSources::Nodes informed_nodes(MemberId self) const;
   void settle(Micros now);
-  void send_confirmations(Micros now);
+  void send_confirmations();
 
   Subscriptions& subscriptions_;
   Transport& transport_;
@@ -91,7 +89,7 @@ class ListenerLinks {
   uint64_t settled_ = 0;
   std::deque<std::pair<uint64_t, Micros>> known_here_;  // versions, and from when on they are in force here
   Micros due_at_ = kNever;
-  Micros repeat_full_at_ = kNever;  // kNever: the nodes were last told that there is room
+  std::vector<uint64_t> told_paced_;
   // As of the last cluster map.
   TableVersion map_version_ = 0;
   TableVersion last_loss_ = 0;

@@ -273,7 +273,7 @@ void Subscriptions::deliver_to(ClientId client, std::string_view channel, std::s
   }
 }
 
-bool Subscriptions::is_full() const { return connections_.is_full_of_messages(); }
+MessageBacklog& Subscriptions::backlog() const { return connections_.messages(); }
 
 // The clients of one name share the whole text. A body that is pushed apart is also shared with other names, but then
 // each client needs two shares of its own. The way that takes less memory is chosen [stored-once].

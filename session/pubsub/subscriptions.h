@@ -14,6 +14,7 @@
 #include "protocol/glob.h"
 #include "protocol/wire/channel_messages.h"
 #include "session/client/backend.h"
+#include "session/client/message_backlog.h"
 #include "session/client/message_store.h"
 
 namespace chainring::session {
@@ -69,7 +70,7 @@ class Subscriptions {
   // The same for *mixed* subscriptions. One of their channels may have had messages from several slots, which keep
   // their order only while publishers wait for this process [reply-follows-message].
   void close_mixed();
-  [[nodiscard]] bool is_full() const;  // publishers have to wait [messages-wait]
+  [[nodiscard]] MessageBacklog& backlog() const;
   [[nodiscard]] Micros request_timeout() const {
     return env_.settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
   }

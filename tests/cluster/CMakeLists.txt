@@ -4,7 +4,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade long_elements cache memory
              locks stored_replies protected kept_keys compressed script_users workers expiry_hold restart moving_keys
              other_cluster recover_from_logs recover_users user_commands presence probes scaling info top advice
-             cache_backup messages unsharded default_log)
+             cache_backup messages laggards unsharded default_log)
   add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")

@@ -1,6 +1,7 @@
 // The messages that slots keep: in the mailboxes, and on their way from a node to the listening processes.
 #include "node/channels/deliveries.h"
 
+#include "protocol/wire/pacing.h"
 #include "tests/node/scene.h"
 
 namespace chainring::node::test {
@@ -147,21 +148,55 @@ TEST_CASE_METHOD(Listening, "Deliveries: a reply does not wait for a process tha
   CHECK(heard() == (has_link ? Said{"x", "!"} : Said{"missed above 1", "x", "!"}));
 }
 
-TEST_CASE_METHOD(Listening, "Deliveries: a publisher waits while a listening process is full", "[messages-wait]") {
+TEST_CASE_METHOD(Listening, "Deliveries: a frozen process holds up only the publishers of its own messages",
+                 "[held-apart]") {
+  scene.serve({kSelf});
+  const ConnId router = scene.router(), other = scene.router(kListener + 1);
+  link();
+  scene.send(other, protocol::FrameType::listeners,
+             protocol::Listeners{1, true, 0, {{protocol::ChannelKind::channel, "{a}b", 1}}});
+  scene.ask(router, 1, {"PUBLISH", "a", "x"}, 1);
+  scene.ask(router, 2, {"PUBLISH", "{a}b", "y"}, 2);
+  scene.ask(router, 3, {"PUBLISH", "a", "x"}, 1);  // a retry
+  CHECK(scene.replies(router).empty());
+  scene.send(other, protocol::FrameType::delivered, protocol::Delivered{{{slot, {1, 2}}}});
+  CHECK(scene.replies(router) == Said{"2 0 1 :1\r\n"});
+  confirm(1);
+  CHECK(scene.replies(router).size() == 2);
+}
+
+TEST_CASE_METHOD(Listening, "Deliveries: nobody waits for a process that says that it is full", "[laggards-closed]") {
   scene.serve({kSelf});
   const ConnId router = scene.router();
   link();
   scene.ask(router, 1, {"PUBLISH", "a", "x"}, 1);
-  for (int i = 0; i < 8; ++i, scene.pass(session::ListenerLinks::kFullInterval))
-    scene.send(listener, protocol::FrameType::delivered, protocol::Delivered{{{slot, {1, 1}}}, true});
-  CHECK(std::ranges::count(scene.replies(router), "1 0 1 :1\r\n") == 0);
-  SECTION("it has room again") { confirm(1); }
-  SECTION("it is frozen") { scene.pass(Deliveries::kReplyWaitMax); }
-  CHECK(std::ranges::count(scene.replies(router), "1 0 1 :1\r\n") == 1);
-  CHECK(heard() == Said{"x"});
+  scene.send(listener, protocol::FrameType::delivered, protocol::Delivered{{{slot, {1, 1}}}, true});
+  CHECK(scene.replies(router) == Said{"1 0 1 :1\r\n"});
 }
 
-TEST_CASE("Deliveries: a publisher waits for the subscribers of the head itself", "[messages-wait]") {
+TEST_CASE_METHOD(Listening, "Deliveries: only the publishers of a paced channel wait, and not for long",
+                 "[bursts-paced]") {
+  scene.serve({kSelf});
+  link();
+  scene.send(listener, protocol::FrameType::listeners,
+             protocol::Listeners{++version, false, 0, {{protocol::ChannelKind::channel, "{a}b", 1}}});
+  const ConnId router = GENERATE(false, true) ? listener : scene.router();
+  const auto pace = [this](Sequence record) {
+    scene.send(listener, protocol::FrameType::delivered,
+               protocol::Delivered{{{slot, {1, record}}}, false, {protocol::key_hash("a")}});
+  };
+  pace(0);
+  scene.ask(router, 1, {"PUBLISH", "a", "x"}, 1);
+  scene.ask(router, 2, {"PUBLISH", "{a}b", "y"}, 2);
+  scene.pass(protocol::kPaceInterval / 2);
+  pace(2);
+  CHECK(scene.replies(router) == Said{"2 0 1 :1\r\n"});
+  SECTION("its reader has caught up") { confirm(2); }
+  SECTION("it stays paced") { scene.pass(protocol::kPaceInterval / 2); }
+  CHECK(scene.replies(router) == Said{"1 0 1 :1\r\n"});
+}
+
+TEST_CASE("Deliveries: a burst is paced for the subscribers of the head itself", "[bursts-paced]") {
   Settings settings = node_settings();
   settings.set_system_memory({kNodeBaseBytes + (20 << 20), true});
   REQUIRE(settings.set(Setting::maxmemory, "auto").ok());
@@ -171,12 +206,12 @@ TEST_CASE("Deliveries: a publisher waits for the subscribers of the head itself"
   scene.say(subscriber, "SUBSCRIBE a");
   scene.pass(kSecond);
   const std::string text(static_cast<size_t>(settings.memory_budget().clients / 10), 'v');
-  for (uint64_t id = 1; id <= 8; ++id, scene.pass(20 * kMicrosPerMilli))
+  for (uint64_t id = 1; id <= 8; ++id, scene.pass(10 * kMicrosPerMilli))
     scene.ask(router, id, {"PUBLISH", "a", text}, id);
   const size_t answered = scene.replies(router).size();
-  CHECK(answered <= 6);
+  CHECK(answered <= 5);
   CHECK(scene.net.take_output(subscriber).size() > 8 * text.size());
-  for (int i = 0; i < 2; ++i) scene.pass(20 * kMicrosPerMilli);
+  scene.pass(10 * kMicrosPerMilli);
   CHECK(answered + scene.replies(router).size() == 8);
 }
 

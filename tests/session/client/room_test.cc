@@ -207,7 +207,7 @@ TEST_CASE_METHOD(RoomRig, "Room: a message counts once for all its subscribers",
   publish(count, text);
   CHECK(clients.connections().client_memory() < kBudget / 2);
   for (const auto& [conn, all] : expected) CHECK((transport.take_output(conn) == all));
-  CHECK(clients.connections().messages().bytes() == 0);
+  CHECK(clients.connections().messages().store().bytes() == 0);
 }
 
 TEST_CASE_METHOD(RoomRig, "Room: a message counts once while it waits for confirmations", "[stored-once]") {
@@ -220,31 +220,6 @@ TEST_CASE_METHOD(RoomRig, "Room: a message counts once while it waits for confir
   const std::string all =
       concat("*3\r\n", bulk("subscribe"), bulk("news"), ":1\r\n", request({"message", "news", text}));
   for (const ConnId conn : conns) CHECK((transport.take_output(conn) == all));
-}
-
-TEST_CASE_METHOD(RoomRig, "Room: publishers wait for a slow subscriber, and a stalled one is closed",
-                 "[messages-wait][only-stalled-closed]") {
-  const ConnId slow = subscriber(), stalled = subscriber(), publisher = connect();
-  publish(30, std::string(100'000, 'v'));  // A full budget would hold any request.
-  CHECK(ask(publisher, "PUBLISH news more").empty());
-  for (int i = 0; i < 5; ++i, pass(kMicrosPerSecond)) transport.take_output(slow, 1000);
-  CHECK(open(slow));
-  CHECK_FALSE(open(stalled));
-  CHECK(backend.seen.empty());
-  CHECK(ask(connect(), "PING") == "+PONG\r\n");
-  transport.take_output(slow);
-  for (int i = 0; i < 2; ++i) pass(20 * kMicrosPerMilli);
-  CHECK(backend.seen.size() == 1);
-}
-
-TEST_CASE_METHOD(RoomRig, "Room: messages that nothing slows down end at twice the budget", "[work-needs-room]") {
-  const ConnId slow = subscriber(), prompt = subscriber();
-  for (int i = 0; i < 12; ++i) {
-    publish(10, std::string(100'000, 'v'));
-    transport.take_output(prompt);
-  }
-  CHECK(open(prompt));
-  CHECK_FALSE(open(slow));
 }
 
 TEST_CASE_METHOD(RoomRig, "Room: a client is closed only if it stalls while others wait", "[only-stalled-closed]") {
