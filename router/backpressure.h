@@ -8,6 +8,7 @@
 #include <set>
 
 #include "router/operation/operation.h"
+#include "session/client/connections.h"
 
 namespace chainring::router {
 
@@ -35,11 +36,16 @@ class Backpressure {
   void tick() {
     // The client's next request may use keys of a request that is still to be routed again [client-order].
     if (dispatcher_.misplaced() > 0) return release_rerouted();
-    std::erase_if(by_cause_, [&](const auto& entry) {
-      if (!is_gone(entry.first)) return false;
-      for (const session::ClientId client : entry.second) clients_.release(client, entry.first);
-      return true;
-    });
+    for (auto& [cause, held] : by_cause_) {
+      // The parked requests of a slow reader hold up no client whose own ones are answered.
+      std::erase_if(held, [&, cause = cause, is_over = is_gone(cause)](session::ClientId id) {
+        const session::Client* const client = clients_.connections().find(id);
+        if (!is_over && client != nullptr && client->replies.pending() > 0) return false;
+        clients_.release(id, cause);
+        return true;
+      });
+    }
+    std::erase_if(by_cause_, [](const auto& entry) { return entry.second.empty(); });
   }
   [[nodiscard]] Micros next_tick(Micros now) const { return by_cause_.empty() ? kNever : now + kRecheck; }
 

@@ -1,7 +1,7 @@
 #include "router/local_reads.h"
 
 #include "router/transaction/split_commands.h"
-#include "session/client/room.h"
+#include "session/client/reply_room.h"
 #include "session/diagnostics/slow_log.h"
 #include "session/sender/joint_reads.h"
 
@@ -29,7 +29,7 @@ bool LocalReads::is_open() {
       if (is(protocol::CommandId::multi)(*at)) at = std::find_if(at, requests.end() - 1, is(protocol::CommandId::exec));
     } else if (at->command->has(protocol::kReadonly) && is_slot(at->slot)) {
       reads[count++] = &*at;
-      dispatcher_.load_queue(at->slot);
+      dispatcher_.load_gate(at->slot);
       keys_.push_back({at->args[1], {at->slot}, at->db});
     }
   }
@@ -42,20 +42,20 @@ bool LocalReads::is_open() {
 
 // With sharding, few reads have the slot of a write, and the client would wait for its other slots too.
 bool LocalReads::is_worth_waiting(session::ClientId client, Slot slot) {
-  if (!dispatcher_.is_unsharded() || !dispatcher_.reads_anywhere() || !dispatcher_.ends_with_sent_write(slot, client))
+  if (!table_.placement().is_unsharded() || !dispatcher_.reads_anywhere() ||
+      !dispatcher_.ends_with_sent_write(slot, client))
     return false;
   return std::ranges::any_of(table_.range(slot).chain, [this](MemberId member) {
     return table_.member(member)->incarnation == node_->incarnation();
   });
 }
 
-// Only heads tell a client that tracks keys of their changes. A link can hold replies back when memory is short, which
-// a call cannot [work-needs-room].
+// Only heads tell a client that tracks keys of their changes.
 bool LocalReads::admits(const auto& request, size_t bytes) {
   if (request.names_client || bytes > protocol::kJointReadBytesMax || !dispatcher_.allows_bypass()) return false;
   if (dispatcher_.has_no_touch(request.ticket.client)) return false;
   if (!request.alone && dispatcher_.joint_reads().has_reads(request.ticket.client)) return false;  // [local-order]
-  return !clients_.room().is_flooded() && !clients_.room().is_half_full() && is_open();
+  return is_open();
 }
 
 // It also adds what the router knows about the slots.
@@ -73,6 +73,7 @@ bool LocalReads::answer(const auto& request, session::LocalRead read, Args logge
   if (dispatcher_.reads_anywhere()) read.flags |= protocol::kRequestAnyMember;
   std::string* const output = clients_.reply_output(request.ticket);
   read.lent = &lent_;
+  read.room = clients_.reply_room().room_now(request.ticket);
   std::string& out = output != nullptr ? *output : reply_;
   const size_t begin = out.size();
   const Outcome outcome = node_->read(read, out);
@@ -136,7 +137,7 @@ bool LocalReads::add_command(const protocol::CommandSpec& command, Args args, ui
   for (const size_t position : positions_) {
     const Place place = placing_.place_of(args[position]);
     if (!is_slot(place)) return false;
-    dispatcher_.load_queue(place);
+    dispatcher_.load_gate(place);
     keys_.push_back({args[position], {place}, db});
   }
   commands_.push_back({&command, args, positions_.size()});

@@ -287,11 +287,6 @@ void Requests::forward(const session::ClientRequest& request, Place place, std::
   dispatcher_.submit({place, request.db, flags, bytes, to, deadline, request.alone, client, rank, key}, now_.mono);
 }
 
-bool Requests::gets_long_replies(session::ClientId id) const {
-  const session::Client* const client = clients_.connections().find_alive(id);
-  return client != nullptr && client->window.reply_bytes() > session::Window::kLightBytesMax;
-}
-
 // A script may use data whatever keys it names.
 bool Requests::writes_data(const protocol::CommandSpec& command) const {
   if (!protocol::may_write(command) || protocol::publishes(command) || command.has(protocol::kManagesScripts)) {

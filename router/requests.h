@@ -48,8 +48,6 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] LocalReads& local_reads() { return local_reads_; }
   [[nodiscard]] RequestFlow& flow() { return flow_; }
   [[nodiscard]] PublishingScripts& publishing_scripts() { return publishing_scripts_; }
-  // When a request was last sent again because of new placement rules.
-  [[nodiscard]] Micros rerouted_at() const { return rerouted_at_; }
   [[nodiscard]] Exports& exports() { return exports_; }
   [[nodiscard]] Placing placing() const { return {lock_prefixes_, table_.placement()}; }
   void set_lock_prefixes(const std::vector<std::string>& prefixes) { lock_prefixes_ = prefixes; }
@@ -109,7 +107,6 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   void timed_out(Place place) override { outages_.note_timeout(place); }
   void took_long(const Outstanding& request) override { diagnostics_.note_slow(request); }
   [[nodiscard]] bool is_next(const Recipient& to) const override { return clients_.is_next(to.ticket); }
-  [[nodiscard]] bool gets_long_replies(session::ClientId id) const override;
   [[nodiscard]] std::string address_of(const Recipient& to) const override {
     return clients_.address_of(to.ticket.client);
   }
@@ -177,7 +174,6 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   Operations& operations_;
   Backpressure& backpressure_;
   RequestFlow flow_{clients_, links_};
-  Micros rerouted_at_ = 0;
   EvalTexts& eval_texts_;
   WaitingKeys& waiting_keys_;
   session::LockWaits& lock_waits_;
@@ -187,7 +183,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   Sentinel& sentinel_;
   Exports exports_{clients_, operations_};
   ExpiryHolds expiry_holds_{operations_};
-  LockReplies lock_replies_{dispatcher_};
+  LockReplies lock_replies_{dispatcher_, table_};
   Micros timeout_ = 0;  // request-timeout-ms
   std::vector<std::string> lock_prefixes_;
   LocalReads local_reads_{clients_, links_, dispatcher_, table_, placing()};

@@ -1,6 +1,5 @@
 // The part of Requests that routes the requests that return without having run [one-line, rerouted-in-order].
 #include "protocol/command/peek.h"
-#include "router/flow/reply_flow.h"
 #include "router/requests.h"
 #include "session/client/blocked_clients.h"
 #include "session/client/connections.h"
@@ -96,11 +95,7 @@ void Requests::reroute(const Dispatcher::Submission& request) {
     return lines_.add({Needs::earlier_answered, request});
   const protocol::CommandSpec& command = route_again(request.bytes);
   const bool is_simple = plan_.kind == Plan::Kind::one_place && !protocol::runs_script(command);
-  // Requests come back slot by slot. In that order, their large replies would all have to wait here for earlier ones.
-  const session::Client* const client = clients_.connections().find_alive(request.to.ticket.client);
-  const bool is_heavy = client != nullptr && (client->window.reply_bytes() > session::Window::kLightBytesMax ||
-                                              clients_.is_held(client->id, session::HoldReason::link));
-  is_simple && !is_heavy ? send_again(request) : lines_.add({Needs::earlier_answered, request});
+  is_simple ? send_again(request) : lines_.add({Needs::earlier_answered, request});
 }
 
 // [rerouted-in-order]. The slot of its first key. In its former slot, a request could wait long for those of others.
@@ -120,7 +115,6 @@ std::optional<Place> Requests::new_home_of(const protocol::LazyTransaction& lazy
 // A request gets one reply of the form that its sender expects. So one whose keys are apart now becomes a transaction.
 // REQUIRES: it may then run alone.
 void Requests::send_again(Dispatcher::Submission request) {
-  rerouted_at_ = now_.mono;
   if ((request.flags & protocol::kRequestTransaction) != 0) {
     const protocol::LazyTransaction lazy(request.bytes, request.db);
     if (!is_transaction_misplaced(request.place, request.flags, lazy)) return dispatcher_.submit(request, now_.mono);
@@ -146,7 +140,7 @@ void Requests::send_again(Dispatcher::Submission request) {
   std::string first_key_only;
   if (plan_.kind == Plan::Kind::one_place) {
     request.place = plan_.place;
-    request.key = Dispatcher::Submission::key_of(command, parser_.args());  // [link-window]
+    request.key = Dispatcher::Submission::key_of(command, parser_.args());
     request.bytes = eval_texts_.with_text(request_again(request, command), request.place);
   } else if (command.id == protocol::CommandId::watch) {
     // One mark cannot cover these keys. Its EXEC returns null, as after any WATCH under the older rules.

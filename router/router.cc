@@ -81,6 +81,7 @@ Status Router::start(Now now) {
   if (!port.ok()) return port.status();
   port_ = *port;
   clients_.set_port(port_);
+  dispatcher_.use(clients_.reply_room());
   dispatcher_.follow_no_touch(clients_.connections().no_touch());
   if (Status listens = sentinel_port_.listen(); !listens.ok()) return listens;
   sentinel_.start(settings_.announced_port(port_), sentinel_port_.clients());
@@ -104,7 +105,6 @@ void Router::turn(Now now, std::span<const NetEvent> events) {
   for (const NetEvent& event : events) on_event(event);
   wake_parts_with_work();
   if (agenda_.work()) wake_parts_with_work();
-  if (reply_flow_.check_new_requests(now.mono)) agenda_.wake_all();
   requests_.local_reads().end_reads();
   requests_.local_reads().report_traffic();
   agenda_.wake_by(kLinks, links_.end_turn(now.mono));
@@ -245,19 +245,19 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
   if (lane.is_worth_loading(reply.id)) dispatcher_.look_ahead(lane, reply.id);
   const bool waits_on = reply.status == protocol::ReplyStatus::in_line;
   InFlight* const item = waits_on ? lane.find(reply.id) : lane.take(reply.id);
-  if (item == nullptr) return reply_flow_.note_unwanted_reply(body.size());
+  if (item == nullptr) return;
   if (item->kind != InFlight::Kind::request) {
     if (!waits_on) on_item_lost(*item, lane);
     return;
   }
   auto& request = static_cast<Outstanding&>(*item);
   if (waits_on) {
-    requests_.extend_deadline(request);
-    return dispatcher_.let_others_pass(request, now_.mono);
+    if (!dispatcher_.on_admission(request)) requests_.extend_deadline(request);
+    return;
   }
   if (reply.status == protocol::ReplyStatus::not_leader) on_not_leader(body);
   if (reply.status == protocol::ReplyStatus::done) note_answer(lane, request, body.size());
-  if (reply_flow_.lacks_room_for(request, body.size())) reply.status = protocol::ReplyStatus::unsettled;
+  if (reply.status == protocol::ReplyStatus::too_long) spare_rooms_.note_use(lane);
   dispatcher_.on_reply(request, reply, body, now_.mono);
 }
 
@@ -292,7 +292,7 @@ void Router::on_write_reply(const protocol::WriteReply& reply, std::string_view 
 }
 
 void Router::note_answer(Lane& lane, const Outstanding& request, size_t bytes) {
-  reply_flow_.note_reply(lane, request.key_group, bytes, request.sent_at, now_.mono);
+  if (bytes > request.grant.room) spare_rooms_.note_use(lane);
   lane.times().add(request.is_write(), now_.mono - request.sent_at);
   if (monitors_latency_) note_latency(lane, request.came_at, request.sent_at);
 }
@@ -315,7 +315,7 @@ void Router::note_answer(Lane& lane, const Outstanding& request, size_t bytes) {
   if (item == nullptr) return;
   if (item->kind == InFlight::Kind::joint_read) {
     auto& read = static_cast<session::JointReads::Call&>(*item);
-    reply_flow_.note_reply(lane, protocol::kNoSlot, body.size(), read.sent_at, now_.mono);
+    if (body.empty() || body.size() > read.grant.room) spare_rooms_.note_use(lane);
     lane.times().add(false, now_.mono - read.sent_at);
     if (monitors_latency_) note_latency(lane, read.sent_at, read.sent_at);
     return dispatcher_.joint_reads().on_reply(read, body, now_.mono);
@@ -343,6 +343,7 @@ void Router::note_answer(Lane& lane, const Outstanding& request, size_t bytes) {
 void Router::on_open(Lane& lane) {
   agenda_.wake_all();
   if (&lane == &links_.leader()) leader_.subscribe(now_.mono);
+  spare_rooms_.note_use(lane);
   dispatcher_.on_open(now_.mono);
   links_opened_ = true;
 }

@@ -11,8 +11,9 @@
 #include "base/world/free_pages.h"
 #include "base/world/process.h"
 #include "router/culprits.h"
+#include "router/flow/abandoned_reads.h"
 #include "router/flow/patience.h"
-#include "router/flow/reply_flow.h"
+#include "router/flow/spare_rooms.h"
 #include "router/requests.h"
 #include "router/route/leader_link.h"
 #include "router/sentinel/departures.h"
@@ -52,7 +53,7 @@ class Router final : public Process, private Links::Handler {
   enum Part : uint8_t {
     kLinks,
     kDispatcher,
-    kReplyFlow,
+    kReplies,
     kOperations,
     kClients,
     kSentinel,
@@ -114,7 +115,8 @@ class Router final : public Process, private Links::Handler {
   Dispatcher dispatcher_;
   LeaderLink leader_{links_, dispatcher_, quarantine_, table_, settings_, log_};
   Backpressure backpressure_{clients_, dispatcher_, settings_};
-  ReplyFlow reply_flow_{clients_, links_, dispatcher_};
+  AbandonedReads abandoned_reads_{clients_.connections(), links_, dispatcher_};
+  SpareRooms spare_rooms_{clients_.reply_room(), links_, dispatcher_};
   Patience patience_{links_, dispatcher_, operations_, table_, settings_};
   EvalTexts eval_texts_{links_, settings_};
   WaitingKeys waiting_keys_{links_, table_, clients_};

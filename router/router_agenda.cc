@@ -13,6 +13,7 @@ void Router::fill_agenda() {
     leader_.tick(now_.mono);
     links_.tick(now_.mono, identity_);
     patience_.tick(now_.mono);
+    dispatcher_.follow_version(now_.mono);
     if (std::exchange(links_opened_, false)) retry_operations();  // once, since it looks at all slots
     clients_.availability().update(requests_.outages().sight());
   };
@@ -23,8 +24,13 @@ void Router::fill_agenda() {
   agenda_.add(kLinks, {"links", all, tend_links, links_due});
   agenda_.add(kDispatcher, {"dispatcher", itself, [this] { dispatcher_.tick(now_.mono); },
                             [this] { return dispatcher_.next_tick(); }});
-  agenda_.add(kReplyFlow, {"reply flow", all, [this] { reply_flow_.tick(now_.mono, requests_.rerouted_at()); },
-                           [this] { return reply_flow_.next_tick(); }});
+  const auto tend_replies = [this] {
+    abandoned_reads_.tick(now_.mono);
+    spare_rooms_.tick(now_.mono);
+    patience_.tick(now_.mono);
+  };
+  agenda_.add(kReplies, {"replies", all, tend_replies,
+                         [this] { return std::min(abandoned_reads_.next_tick(), spare_rooms_.next_tick()); }});
 
   const auto continue_operations = [this] {
     operations_.tick();
@@ -72,13 +78,14 @@ void Router::fill_agenda() {
 
 // This is all that plain requests and their replies can cause [always-woken]. Any other event has woken all parts.
 void Router::wake_parts_with_work() {
-  if (clients_.take_unusual() || requests_.has_operations() || backpressure_.holds_any() || reply_flow_.has_work() ||
+  if (clients_.take_unusual() || requests_.has_operations() || backpressure_.holds_any() ||
       requests_.flow().has_work() || stopping())
     return agenda_.wake_all();
   if (clients_.has_work()) clients_.room().is_tight() ? agenda_.wake_all() : agenda_.wake(kClients);
   if (clients_.tracking().has_redirected()) agenda_.wake(kMessages);
   if (lock_waits_.any()) agenda_.wake(kLockWaits);
   agenda_.wake_by(kDispatcher, dispatcher_.next_tick());
+  agenda_.wake_by(kReplies, std::min(abandoned_reads_.next_tick(), spare_rooms_.next_tick()));
 }
 
 }  // namespace chainring::router

@@ -2,6 +2,7 @@
 
 #include "session/client/limits.h"
 #include "session/client/read_ahead.h"
+#include "session/client/reply_room.h"
 #include "session/client/room.h"
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
@@ -39,6 +40,7 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
       connections_(std::make_unique<Connections>(env_, *latency_events_, facts_.client_ids_from)),
       limits_(std::make_unique<Limits>(env_, *connections_)),
       room_(std::make_unique<Room>(env_, *connections_)),
+      reply_room_(std::make_unique<ReplyRoom>(env_, *connections_, *room_)),
       read_ahead_(std::make_unique<ReadAhead>(env_, *connections_, *room_)),
       logins_(std::make_unique<Logins>(env_, *connections_)),
       refusal_log_(
@@ -113,14 +115,14 @@ Clients::Outcome Clients::on_event(const NetEvent& event, Now now) {
     case NetEvent::Kind::ended:
       client.state.ended = true;
       client.state.has_timed_out = now.mono > std::max(last_active_at, client.resumed_at) + kHalfCloseWithin;
-      connections_->note_surprise(client);
+      connections_->note_departure(client);
       if (client.state.watched_for_end) connections_->kill(client);
       room_->discard_refused(client);
       if (!client.state.stalled) outcome = serve(client);
       break;
     case NetEvent::Kind::broken:  // [sent-requests-run]
       client.state.broken = true;
-      connections_->note_surprise(client);
+      connections_->note_departure(client);
       if (must_stay_connected(client)) connections_->kill(client);
       break;
     case NetEvent::Kind::drained:

@@ -34,6 +34,7 @@ class PortStatistics;
 class RefusalLog;
 class Revocations;
 class ReadAhead;
+class ReplyRoom;
 class Room;
 class SettingOverrides;
 class Sleepers;
@@ -156,6 +157,7 @@ class Clients {
   [[nodiscard]] Connections& connections() const { return *connections_; }
   [[nodiscard]] Limits& limits() const { return *limits_; }
   [[nodiscard]] Room& room() const { return *room_; }
+  [[nodiscard]] ReplyRoom& reply_room() const { return *reply_room_; }
   [[nodiscard]] Logins& logins() const { return *logins_; }
   [[nodiscard]] RefusalLog& refusal_log() const { return *refusal_log_; }
   [[nodiscard]] Judge& judge() const { return *judge_; }
@@ -210,6 +212,7 @@ class Clients {
   const std::unique_ptr<Connections> connections_;
   const std::unique_ptr<Limits> limits_;
   const std::unique_ptr<Room> room_;
+  const std::unique_ptr<ReplyRoom> reply_room_;
   std::unique_ptr<ReadAhead> read_ahead_;
   const std::unique_ptr<Logins> logins_;
   const std::unique_ptr<RefusalLog> refusal_log_;

@@ -263,7 +263,7 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   const bool would_overtake = client.state.queued && !env_.backend.may_follow(client, request);
   if ((would_overtake || follows_earlier_requests(client, *command)) && client.replies.pending() > 0)
     return postpone(client, HoldReason::order);
-  if (room_->is_tight() && !room_->admits(client, *command)) return Verdict::postponed;
+  if (room_->is_tight() && !room_->admits(client)) return Verdict::postponed;
   if (is_heavy(client, request)) return screen_heavy(client, request);
   return std::nullopt;
 }

@@ -20,6 +20,9 @@
 
 namespace chainring::engine {
 
+// About the length of a page of KEYS whose names all match.
+inline constexpr size_t kKeyPageBytes = size_t{2} << 20;
+
 inline constexpr size_t kKeysPerPage = 65536;  // it takes some milliseconds [short-turns]
 
 [[nodiscard]] inline bool has_pages(protocol::CommandId command) {

@@ -14,8 +14,9 @@ SlotDeduplication::Found SlotDeduplication::find(Incarnation sender, uint64_t nu
       if (answer.text().empty()) return {Verdict::expired, nullptr};
       return {Verdict::known, &answer};
     }
-    return {number < known.answered_below ? Verdict::expired : Verdict::fresh, nullptr};
+    if (number < known.answered_below) return {Verdict::expired, nullptr};
   }
+  // The writes of a sender may pass each other, so its present entry says nothing about the one that was forgotten.
   const bool may_have_run = forgotten_for(now) > 0 && sent == Sent::again;
   return {may_have_run ? Verdict::expired : Verdict::fresh, nullptr};
 }
@@ -31,7 +32,7 @@ bool SlotDeduplication::covers(const SlotDeduplication& other, Micros now, Micro
   });
 }
 
-SlotDeduplication::Sender& SlotDeduplication::sender_for_writing(Incarnation sender, uint64_t number, Micros now) {
+SlotDeduplication::Sender& SlotDeduplication::sender_for_writing(Incarnation sender, Micros now) {
   ASSERT(sender != 0, "only numbered writes are remembered");
   const auto at =
       std::find_if(senders_.begin(), senders_.end(), [&](const Sender& known) { return known.id == sender; });
@@ -45,9 +46,6 @@ SlotDeduplication::Sender& SlotDeduplication::sender_for_writing(Incarnation sen
   bytes_ += made.bytes();
   made.id = sender;
   made.recorded_at = now - kSenderSilence;
-  // A sender's writes run in the order of their numbers, so all writes from before it was forgotten have smaller
-  // numbers.
-  if (forgotten_for(now) > 0) made.answered_below = number;
   return made;
 }
 
@@ -165,7 +163,7 @@ void SlotDeduplication::Sender::drop_reply(size_t place) {
 
 void SlotDeduplication::add(Incarnation sender, uint64_t answered_below, const Remembered& answer, Micros now) {
   ASSERT(answer.number != 0, "only numbered writes are remembered");
-  Sender& known = sender_for_writing(sender, answer.number, now);
+  Sender& known = sender_for_writing(sender, now);
   known.wrote_at = now;
   if (answer.recorded) known.recorded_at = now;
   known.answered_below = std::max(known.answered_below, answered_below);

@@ -68,8 +68,7 @@ class SlotDeduplication {
   }
 
   // Remembers the answer to a write that is part of a record. Forgets the sender's answers below `answered_below`. With
-  // an empty reply the write is refused when it is sent again. REQUIRES: sender != 0, number != 0. When the sender is
-  // not known: no write with a greater number has run that may be sent again.
+  // an empty reply the write is refused when it is sent again. REQUIRES: sender != 0, number != 0.
   void record(Incarnation sender, uint64_t number, uint64_t answered_below, Sequence sequence, std::string_view reply,
               Micros now);
 
@@ -107,7 +106,7 @@ class SlotDeduplication {
   // Replies beyond `room` bytes are left out.
   [[nodiscard]] std::vector<protocol::SenderRecord> records(Micros now, size_t room = kFrameRepliesBytesMax) const;
   void restore(const std::vector<protocol::SenderRecord>& records, Micros forgotten_for, Micros now);
-  // For how much longer a sender that is not known may still repeat a write. It is 0 unless the table had to forget a
+  // For how much longer a repeated write that is not known may have run. It is 0 unless the table had to forget a
   // sender that had written within kSenderSilence.
   [[nodiscard]] Micros forgotten_for(Micros now) const { return now < forgotten_until_ ? forgotten_until_ - now : 0; }
 
@@ -158,7 +157,7 @@ class SlotDeduplication {
     return now - sender.wrote_at >= kSenderSilence;
   }
   void add(Incarnation sender, uint64_t answered_below, const Remembered& answer, Micros now);
-  Sender& sender_for_writing(Incarnation sender, uint64_t number, Micros now);
+  Sender& sender_for_writing(Incarnation sender, Micros now);
   void forget_oldest_sender(Micros now);
   void drop(std::vector<Sender>::iterator sender);
 

@@ -16,6 +16,7 @@
 #include "protocol/command/command.h"
 #include "protocol/placement_rules.h"
 #include "protocol/wire/channel_messages.h"
+#include "protocol/wire/flow_messages.h"
 #include "session/clients.h"
 
 namespace chainring::node {
@@ -44,7 +45,8 @@ struct Destination {
   uint64_t request = 0;               // the id of a router's request
   session::Ticket ticket = {};        // of a direct client's request
   Micros came_at = 0;                 // the time of the turn that read the request
-  uint32_t attempt = 0;               // of a router's request [client-order]
+  uint32_t flow = 0;                  // of a router's request, see protocol::InFlow; 0: it names none
+  uint32_t attempt = 0;               // of one that names none [client-order]
   bool reads = false;                 // a direct client's request that changes nothing
   bool any_member = false;            // a router's read that any member of the chain may answer
   bool is_message = false;            // it answers no request, so it is dropped when its slot is lost
@@ -76,8 +78,16 @@ struct RequestContext {
   bool looks = false;      // it takes nothing, and its client keeps its turn until it says that it does not wait
   bool stays = false;      // it is kept when it comes before its client's turn (BlockingCommands)
   bool may_span = false;   // its sender leads it over several slots when a script needs that (ReplyReceiver::undone)
-  protocol::UserRef user;  // by whose rights its scripts run; nullptr: they are not limited [scripts-judged]
+  // The length that its reply may have in any case [reply-room].
+  uint32_t room = protocol::kAnyRoom;
+  bool expects_long_reply = false;  // its router has reserved that room
+  bool must_fit = false;            // there is no spare room, so a write has to run in a way that can be undone
+  protocol::UserRef user;           // by whose rights its scripts run; nullptr: they are not limited [scripts-judged]
   Destination to;
+
+  // Whether a reply of this length may leave. If it may not, the request is undone and gets too_long(), unless that is
+  // not possible any more.
+  [[nodiscard]] bool gets_room(size_t reply_bytes) const;
 };
 
 // Takes the outcome of a request from the store. A receiver of messages (Destination::is_message) needs only release().
@@ -98,6 +108,10 @@ class ReplyReceiver {
   // The execution was rolled back and has no reply, so the request may run again. `wanted` is the slot of the keys that
   // it turned out to use, or kNoSlot if they are in several slots.
   virtual void undone(Slot /*slot*/, const Destination& /*to*/, std::optional<Slot> /*wanted*/) {}
+  // For a reply that exceeds the room of its request. Returns whether it has found more.
+  [[nodiscard]] virtual bool find_room(const RequestContext& /*requested*/, size_t /*reply_bytes*/) { return true; }
+  // Like undone(), because there is no room for a reply of about this length.
+  virtual void too_long(const RequestContext& /*requested*/, size_t /*reply_bytes*/) {}
   // A command of the request has executed for at least wants_runs_from() [slow-is-execution]. The outcome follows.
   virtual void ran(const Destination& /*to*/, const protocol::RanLong& /*run*/) {}
   [[nodiscard]] virtual Micros wants_runs_from() const { return kNever; }
@@ -114,6 +128,10 @@ class ReplyReceiver {
     return false;
   }
 };
+
+inline bool RequestContext::gets_room(size_t reply_bytes) const {
+  return reply_bytes <= room || to.receiver->find_room(*this, reply_bytes);
+}
 
 // One command. Views live until execute() returns.
 struct Execution : RequestContext {

@@ -12,6 +12,7 @@ namespace {
 using protocol::FrameType;
 
 constexpr size_t kPeersMax = 4096;  // open links of routers and members
+constexpr size_t kAbandonedMax = size_t{1} << 16;
 // Records and copies that are taken from one member in a turn. One may be longer. With elements of a large sorted set
 // they are some milliseconds of work.
 constexpr size_t kMemberBytesPerTurn = size_t{32} << 10;
@@ -141,9 +142,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   protocol::FrameState state = protocol::FrameState::ready;
   const bool was_blocked = std::exchange(peer.is_blocked, false);
   const size_t batch_taken = peer.batch_taken;
-  if (was_blocked || peer.scanned != 0 || !peer.held.empty()) scan_ahead(conn, peer, input, 0);
-  if (!peer.held.empty() && (peer.released_go_first || peer.held.bytes() > HeldRequests::kBytesMax))
-    take_released(conn, peer);
+  if (was_blocked || peer.scanned != 0) scan_ahead(conn, peer, input, 0);
   for (protocol::Frame frame;; taken += frame.size) {
     state = protocol::parse_frame(input.substr(taken), frame);
     if (state != protocol::FrameState::ready) break;
@@ -156,7 +155,7 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
       if (take_requests(conn, peer, frame.payload)) continue;
       break;
     }
-    if (frame.type == FrameType::hold_requests) scan_ahead(conn, peer, input, taken);
+    if (frame.type == FrameType::abandoned_reads) scan_ahead(conn, peer, input, taken);
     std::shared_ptr<const std::string> owner;
     const bool is_piece = frame.type == FrameType::piece;
     if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
@@ -166,13 +165,10 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);
   }
   if (peer.is_router()) {
-    if (!peer.held.empty()) {
-      peer.released_go_first |= taken > 0 || peer.batch_taken != batch_taken;
-      take_released(conn, peer);
-    }
     store_.memory.update_backpressure();
     if (taken == input.size() && !peer.is_blocked) {
       peer.busy_at = kNever;
+      if (!peer.abandoned.empty()) peer.abandoned.clear();
     } else {
       scan_ahead(conn, peer, input, taken);
       note_queue(conn, peer, taken > 0 || peer.batch_taken != batch_taken || !peer.is_blocked);
@@ -193,8 +189,8 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
   return state != protocol::FrameState::error;
 }
 
-// Applies the router's wishes in all whole frames from `from` on, each of them once. A large ping is answered
-// here too, because the router cannot use the link before that.
+// Handles the frames from `from` on that must not wait behind requests, each of them once. A large ping is answered
+// here, because the router cannot use the link before that.
 [[gnu::noinline]] void AcceptedLinks::scan_ahead(ConnId conn, Peer& peer, std::string_view input, size_t from) {
   peer.scanned = std::clamp(peer.scanned, from, input.size());
   for (protocol::Frame frame;
@@ -204,11 +200,12 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     if (frame.type == FrameType::receipt) handler_.on_peer_frame(peer.who, kNoMember, conn, frame);  // it frees memory
     // The link closes after this frame, and what waits in it is then dropped [report-before-retry].
     if (frame.type == FrameType::crashed) handler_.on_peer_frame(peer.who, kNoMember, conn, frame);
-    if (frame.type != FrameType::hold_requests || !peer.is_router()) continue;
-    const auto wishes = frame.read<protocol::HoldRequests>();
-    if (!wishes) continue;
-    peer.held.apply(*wishes);
-    requests_.scheduler().follow(conn, *wishes);
+    if (frame.type != FrameType::abandoned_reads || !peer.is_router()) continue;
+    const auto abandoned = frame.read<protocol::AbandonedReads>();
+    if (!abandoned || abandoned->ids.empty()) continue;
+    requests_.scheduler().abandon(conn, abandoned->ids);
+    peer.abandoned.insert(abandoned->ids.begin(), abandoned->ids.end());
+    while (peer.abandoned.size() > kAbandonedMax) peer.abandoned.erase(peer.abandoned.begin());
   }
 }
 
@@ -251,11 +248,7 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
     const std::span<const RouterRequests::Parsed> requests = requests_.parse_batch(items.substr(peer.batch_taken));
     if (requests.empty()) break;  // the rest is malformed
     for (const RouterRequests::Parsed& request : requests) {
-      if (!peer.held.empty() && holds(peer, request.head, items.substr(peer.batch_taken, request.size))) {
-        peer.batch_taken += request.size;
-        continue;
-      }
-      requests_.submit(peer.sender, request);
+      requests_.submit(peer.sender, request, !peer.abandoned.empty() && peer.abandoned.erase(request.head.id) != 0);
       peer.batch_taken += request.size;
       const size_t before = std::exchange(unsent, transport_.unsent(conn));
       peer.share.add_request(request.size);
@@ -267,34 +260,12 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
   return true;
 }
 
-[[gnu::noinline]] bool AcceptedLinks::holds(Peer& peer, const protocol::Request& head, std::string_view bytes) {
-  if (head.slot >= kSlotCount) return false;
-  const bool passes = requests_.scheduler().passes_others(head.slot, head.flags, head.client);
-  return peer.held.takes({head.id, head.slot, !is_replica_read(head), head.client, passes, head.number != 0}, bytes);
-}
-
-[[gnu::noinline]] void AcceptedLinks::take_released(ConnId conn, Peer& peer) {
-  while (peer.held.has_released()) {
-    const size_t unsent = transport_.unsent(conn);
-    if (!may_take(conn, peer, unsent)) return;
-    peer.released_go_first = false;
-    const HeldRequests::Item item = peer.held.pop();
-    if (item.slot == protocol::kNoSlot) {
-      requests_.on_slots_request(conn, item.bytes, item.is_abandoned);
-    } else {
-      for (const auto& request : requests_.parse_batch(item.bytes))
-        requests_.submit(peer.sender, request, item.is_abandoned, item.was_held);
-    }
-    peer.share.add_request(item.bytes.size());
-    peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);
-  }
-}
-
 void AcceptedLinks::on_slots_request(ConnId conn, Peer& peer, std::string_view payload) {
   protocol::SlotsRequest head;
   std::string_view body;
-  if (!peer.held.empty() && protocol::split_payload(payload, head, body) && peer.held.takes({head.id}, payload)) return;
-  requests_.on_slots_request(conn, payload);
+  const bool is_abandoned =
+      !peer.abandoned.empty() && protocol::split_payload(payload, head, body) && peer.abandoned.erase(head.id) != 0;
+  requests_.on_slots_request(conn, payload, is_abandoned);
 }
 
 // `left`: the bytes of whole frames that were not handled. A link that is always busy may never be read to its end. So
@@ -323,7 +294,7 @@ void AcceptedLinks::update_reading(ConnId conn, const Peer& peer) {
   const bool waits = peer.waits_for_turn || peer.is_blocked;
   if (!peer.is_router()) return transport_.set_reading(conn, !waits);
   if (!waits || transport_.input(conn).size() < kReadAheadBytesMax) return transport_.set_reading(conn, true);
-  // The router's wish to hold requests may come behind all that its link had queued [late-window].
+  // A receipt or a list of abandoned reads may come behind all that its link had queued.
   size_t inputs = 0;
   for (const auto& link : peers_) inputs += transport_.input(link.first).size();
   const bool replies_wait = transport_.unsent(conn) > kOutputLowWater;
@@ -348,13 +319,15 @@ void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& fra
       return peer::send_padded(transport_, conn, FrameType::large_pong);
     case FrameType::ping:
       return peer::send_pong(transport_, conn);
-    case FrameType::piece:          // not the last one
-    case FrameType::hold_requests:  // see scan_ahead()
+    case FrameType::piece:            // not the last one
+    case FrameType::abandoned_reads:  // see scan_ahead()
+      return;
+    case FrameType::spare_room:
+      if (const auto spare = frame.read<protocol::SpareRoom>()) peer.sender.spare_room = spare->bytes;
       return;
     case FrameType::request:  // one large request, which came in pieces
-      for (const RouterRequests::Parsed& request : requests_.parse_batch(frame.payload)) {
-        if (peer.held.empty() || !holds(peer, request.head, frame.payload)) requests_.submit(peer.sender, request);
-      }
+      for (const RouterRequests::Parsed& request : requests_.parse_batch(frame.payload))
+        requests_.submit(peer.sender, request);
       return;
     case FrameType::slots_request:
       return on_slots_request(conn, peer, frame.payload);
@@ -448,8 +421,7 @@ void AcceptedLinks::confirm_alive() {
 
 size_t AcceptedLinks::bytes_in_flight() const {
   size_t bytes = 0;
-  for (const auto& [conn, peer] : peers_)
-    bytes += transport_.input(conn).size() + peer.held.bytes() + reply_frames_.bytes_of(conn);
+  for (const auto& [conn, peer] : peers_) bytes += transport_.input(conn).size() + reply_frames_.bytes_of(conn);
   return bytes;
 }
 

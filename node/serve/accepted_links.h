@@ -7,6 +7,7 @@
 // it.
 #pragma once
 
+#include <set>
 #include <span>
 #include <string>
 #include <unordered_map>
@@ -14,7 +15,6 @@
 #include <vector>
 
 #include "node/member/member_links.h"
-#include "node/serve/held_requests.h"
 #include "node/serve/router_requests.h"
 #include "peer/peer.h"
 #include "peer/relay.h"
@@ -25,7 +25,7 @@ namespace chainring::node {
 
 class AcceptedLinks {
  public:
-  // While a router's requests wait, so much of its link is still read, to find its protocol::HoldRequests.
+  // While a router's requests wait, so much of its link is still read, to find its protocol::AbandonedReads.
   static constexpr size_t kReadAheadBytesMax = size_t{1} << 20;
 
   AcceptedLinks(const NodeView& view, Store& store, MemberLinks& members, RouterRequests& requests,
@@ -92,13 +92,12 @@ class AcceptedLinks {
     size_t batch_taken = 0;       // bytes of the requests in the first frame of its input that are submitted already
     bool is_blocked = false;      // its next request waits for room [work-needs-room]
     // Other work may keep the link full. The blocked request runs anyway when the replies before it have left.
-    uint64_t clears_at = 0;    // a value of Transport::backlog_sent()
-    size_t allowed_bytes = 0;  // of replies on the link, for one turn
-    HeldRequests held;
-    bool released_go_first = false;  // they take turns with the input
-    size_t scanned = 0;              // so much of its input has been searched for protocol::HoldRequests
-    Micros busy_at = kNever;         // when it is told next that its requests queue up here
-    Micros read_at = 0;              // all bytes that had arrived by this time have been handled
+    uint64_t clears_at = 0;        // a value of Transport::backlog_sent()
+    size_t allowed_bytes = 0;      // of replies on the link, for one turn
+    std::set<uint64_t> abandoned;  // the ids of such reads, while they may be in its input
+    size_t scanned = 0;            // so much of its input has been searched by scan_ahead()
+    Micros busy_at = kNever;       // when it is told next that its requests queue up here
+    Micros read_at = 0;            // all bytes that had arrived by this time have been handled
     // A mark in the input: the bytes up to it had arrived by `marked_at`. Counted in bytes that are still to be
     // handled; 0 when there is no mark.
     size_t unread_to_mark = 0;
@@ -110,8 +109,6 @@ class AcceptedLinks {
   [[nodiscard]] bool take_frames(ConnId conn, Peer& peer);  // false when they are malformed
   [[nodiscard]] bool may_take(ConnId conn, Peer& peer, size_t unsent);
   [[nodiscard]] bool take_requests(ConnId conn, Peer& peer, std::string_view items);
-  [[nodiscard]] bool holds(Peer& peer, const protocol::Request& head, std::string_view bytes);
-  void take_released(ConnId conn, Peer& peer);
   void on_slots_request(ConnId conn, Peer& peer, std::string_view payload);
   void scan_ahead(ConnId conn, Peer& peer, std::string_view input, size_t from);
   void note_queue(ConnId conn, Peer& peer, bool has_moved);

@@ -8,7 +8,7 @@
 #include "protocol/command/command.h"
 #include "protocol/lock_keys.h"
 #include "session/client/connections.h"
-#include "session/client/room.h"
+#include "session/client/reply_room.h"
 #include "session/diagnostics/monitors.h"
 #include "session/diagnostics/slow_log.h"
 #include "session/pubsub/tracking.h"
@@ -142,6 +142,7 @@ void DirectClients::client_gone(session::ClientId client) {
   leader_.forget(client);
   stop_waiting(client);
   walks_.erase(client);
+  declined_.erase(client);
 }
 
 // When this node has missed an epoch, another head may have served the slot meanwhile.
@@ -280,6 +281,8 @@ RequestSource::Admission DirectClients::admit(Request& request) {
   if (clients_.users().is_in_use() && !judge_again(request)) return Admission::answered;
   if (request.slot == protocol::kNoSlot) return admit_to_all_slots(request);
   if (!request.key_hash && !request.slot_is_fixed && !find_slot(request)) return Admission::answered;
+  request.room = clients_.reply_room().room_now(request.to.ticket);
+  request.must_fit = request.room != protocol::kAnyRoom;
   if (request.waiter != 0) blocked_in_[request.waiter] = request.slot;
   const Chains& chains = store_.chains();
   const bool open = view_.serving() && !store_.memory.backpressure();
@@ -293,11 +296,27 @@ RequestSource::Admission DirectClients::admit(Request& request) {
   return heads && open ? Admission::head : Admission::later;
 }
 
-bool DirectClients::has_room(const Destination& /*to*/) { return !clients_.room().is_flooded(); }
+bool DirectClients::has_room(const Request& request) {
+  const auto declined = declined_.find(request.to.ticket.client);
+  if (declined == declined_.end()) return true;
+  if (!clients_.reply_room().allows(request.to.ticket, declined->second)) return false;
+  declined_.erase(declined);
+  return true;
+}
+
+bool DirectClients::find_room(const RequestContext& requested, size_t reply_bytes) {
+  return clients_.reply_room().allows(requested.to.ticket, reply_bytes);
+}
+
+void DirectClients::too_long(const RequestContext& requested, size_t reply_bytes) {
+  if (clients_.has(requested.to.ticket.client)) declined_[requested.to.ticket.client] = reply_bytes;
+  undone(requested.slot, requested.to, std::nullopt);
+}
 
 std::optional<Wait> DirectClients::after_try(Request& request, bool taken) {
   if (taken && store_.busy.contains(request.slot)) return Wait{HoldReason::execution};
   if (taken ? !undone_at_once_ : redirect(request)) return std::nullopt;
+  if (taken && declined_.contains(request.to.ticket.client)) return Wait{HoldReason::room};
   if (!taken || !undone_at_once_->wanted) return Wait{HoldReason::slot, requests_.changes()};
   request.fix_slot(*undone_at_once_->wanted);
   return requests_.run(request);
@@ -312,6 +331,10 @@ void DirectClients::submit_to_all_slots(Request& request) {
   if (written_ != nullptr) written_->add_all();
   const session::Ticket ticket = request.to.ticket;
   if (!request.to.reads || engine::has_pages(request.command->id)) walks_.try_emplace(ticket.client, request);
+  if (request.command->id == protocol::CommandId::keys) {  // [reply-room]
+    request.expects_long_reply = true;
+    declined_[ticket.client] = engine::kKeyPageBytes;
+  }
   requests_.submit(request);
   if (Walk* const walk = walk_of(ticket)) {
     walk->holds = true;

@@ -92,10 +92,12 @@ class DirectClients final : private session::Backend, private RequestSource {
   void unsettled(Slot slot, const Destination& to) override;
   void resumed(const Destination& to) override;
   void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) override;
+  [[nodiscard]] bool find_room(const RequestContext& requested, size_t reply_bytes) override;
+  void too_long(const RequestContext& requested, size_t reply_bytes) override;
   void ran(const Destination& to, const protocol::RanLong& run) override;
   [[nodiscard]] Micros wants_runs_from() const override;
   [[nodiscard]] Admission admit(Request& request) override;
-  [[nodiscard]] bool has_room(const Destination& to) override;
+  [[nodiscard]] bool has_room(const Request& request) override;
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
   void send_back(const Request& request, protocol::ReplyStatus status) override;
   void refuse(const Request& request, std::string_view why) override;
@@ -146,6 +148,7 @@ class DirectClients final : private session::Backend, private RequestSource {
   std::deque<session::ClientId> walks_due_;       // their next parts can run
   std::optional<TableVersion> incomplete_as_of_;  // under this table a slot of this node is between two chains
   std::map<session::ClientId, Slot> blocked_in_;  // of clients in blocking commands
+  std::map<session::ClientId, size_t> declined_;  // the lengths of the replies that wait for room [reply-room]
   session::WrittenPlaces* written_ = nullptr;     // of the client whose request is being submitted
   std::optional<Undone> undone_at_once_;
   mutable std::vector<size_t> key_positions_;  // scratch memory

@@ -92,7 +92,8 @@ void JointReader::look_ahead(std::span<Key> keys) const {
   for (const Key& key : read.keys) now = store_.chains().execution_time(key.of.slot, now);
   begin_read(read.flags, now, out, read.lent);
   if (!std::ranges::all_of(read.keys, [this](const Key& key) { return is_settled(key); })) return declined;
-  if (run_all(read)) return context_.at_head ? read_at_head : read_at_member;
+  if (run_all(read) && out.size() - out_begin_ + lent_bytes_ <= read.room)
+    return context_.at_head ? read_at_head : read_at_member;
   take_back_reply();
   return declined;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "node/store/reply_estimate.h"
 #include "node/transaction/leader.h"
 #include "protocol/wire/runs.h"
 #include "protocol/wire/transaction.h"
@@ -14,73 +15,16 @@ namespace {
 using protocol::ReplyStatus;
 using session::HoldReason;
 
-// Whether a write can return stored data. The replies of all others take a few bytes.
-bool may_reply_long(const Request& request) {
-  const protocol::CommandSpec* const command = request.command;
-  if (command == nullptr || protocol::runs_script(*command) || command->group == protocol::Group::stream) return true;
-  if (command->id != protocol::CommandId::set) return command->key_use.find("access") != std::string_view::npos;
-  return std::ranges::any_of(request.args.subspan(3), [](auto option) { return equals_ignoring_case(option, "get"); });
-}
-
 Wait in_line_at(Slot slot, uint64_t ticket) { return {.reason = HoldReason::keys, .slot = slot, .ticket = ticket}; }
 
 }  // namespace
 
-OwnedRequest::OwnedRequest(const Request& request)
-    : Request(request), bytes_(payload), slots_(request.slots.begin(), request.slots.end()) {
-  payload = bytes_;
-  slots = slots_;
-  key_hash.reset();  // the placement rules may change
-  if (command == nullptr) return;
-  const bool whole = parser_.parse(payload) == protocol::RequestParser::State::ready;
-  ASSERT(whole, "it was parsed when it came");
-  args = parser_.args();
-}
-
-// ---- running --------------------------------------------------------------------------------------------------------
-
-// A direct client is held while a request of it is parked. Reads for any member and over many slots have no order.
-// Nor have those of an export: a write before them may wait for the pause that the export holds [still-export].
 void RequestScheduler::submit(Request& request) {
   is_unusual_ |= (request.command != nullptr && !protocol::is_routine(*request.command)) || request.waiter != 0;
-  const bool behind = !queues_.empty() && !request.to.any_member && request.slot != protocol::kNoSlot &&
-                      !is_export(request) && queues_.contains({request.slot, request.to.link, 0});
+  const bool behind = !parked_.empty() && parked_.holds_back(request);
   if (behind && request.source->admit(request) == RequestSource::Admission::answered) return;
-  std::optional<Wait> wait = behind ? pass_or_wait(request) : run(request);
+  std::optional<Wait> wait = behind ? wait_unless_running(request, HoldReason::order) : run(request);
   if (wait) park(request, *std::move(wait));
-}
-
-// The numbers of writes must ascend in a slot that has forgotten a sender.
-bool RequestScheduler::passes_others(Slot slot, uint16_t flags, uint64_t client) const {
-  return (flags & protocol::kPassesOthers) != 0 && client != 0 && store_.chains().senders().forgotten_for(slot) <= 0;
-}
-
-// [clients-wait-apart]. The other reasons to wait concern all clients. REQUIRES: its sender has a queue for the slot.
-bool RequestScheduler::may_pass(const Request& request, const Counts& earlier) const {
-  if (!passes_others(request.slot, request.flags, request.ordered_with)) return false;
-  const Parked& first = *queues_.at({request.slot, request.to.link, 0}).front();
-  const HoldReason reason = first.wait.reason;
-  if (reason != HoldReason::keys && reason != HoldReason::script && reason != HoldReason::receipt) return false;
-  const auto waits = [&](uint64_t client) { return earlier.contains({request.slot, request.to.link, client}); };
-  return first.request.to.attempt == request.to.attempt && !waits(request.ordered_with) && !waits(0);
-}
-
-// Only the first of a queue may stand in the line for keys. It could otherwise wait there for one that is behind it.
-bool RequestScheduler::pass(Request& request, Parked* parked) {
-  const std::optional<Wait> wait = run(request);
-  if (!wait) return true;
-  if (wait->ticket != 0) store_.locks().leave(wait->slot, wait->ticket);
-  if (parked == nullptr || !wait->is_for_arrival()) return false;
-  if (parked->wait.reason == HoldReason::order) {
-    parked->wait.awaited = wait->awaited;
-    parked->wait.as_of = wait->as_of;
-  }
-  return peeks_.answer(request, parked->peek) && !request.source->after_try(request, true);
-}
-
-[[gnu::noinline]] std::optional<Wait> RequestScheduler::pass_or_wait(Request& request) {
-  if (may_pass(request, parked_by_client_) && pass(request, nullptr)) return std::nullopt;
-  return wait_unless_running(request, HoldReason::order);
 }
 
 std::optional<Wait> RequestScheduler::run(Request& request, const Wait* over) {
@@ -88,12 +32,15 @@ std::optional<Wait> RequestScheduler::run(Request& request, const Wait* over) {
   if (admission == RequestSource::Admission::answered) return std::nullopt;
   if (admission == RequestSource::Admission::later) return Wait{HoldReason::slot, changes()};
   if (request.is_abandoned && request.number == 0) {
-    request.source->refuse(request, kAbandonedRead);
+    request.source->refuse(request, protocol::kAbandonedRead);
     return std::nullopt;
   }
   if (is_busy(request)) return wait_unless_running(request, HoldReason::busy);
   // An ordinary request has had room when it was read, a moment ago.
-  if ((over != nullptr || request.waiter != 0 || request.command == nullptr || store_.executions.is_full()) &&
+  if (request.expects_long_reply && over == nullptr && request.source->has_queue(request.to))
+    return Wait{HoldReason::room};
+  if ((over != nullptr || request.expects_long_reply || request.waiter != 0 || request.command == nullptr ||
+       store_.executions.is_full()) &&
       !has_room(request))
     return Wait{HoldReason::room};
   if (!view_.quarantine.empty() && refuse_quarantined(request)) return std::nullopt;
@@ -131,18 +78,19 @@ bool RequestScheduler::refuse_quarantined(const Request& request) {
 
 [[gnu::noinline]] bool RequestScheduler::has_room(const Request& request) const {
   if (request.has(protocol::kRequestSpans) && leader_.is_full_for(request.payload.size())) return false;
-  return !store_.executions.is_full() && request.source->has_room(request.to);
+  return !store_.executions.is_full() && request.source->has_room(request);
 }
 
 // [replies-kept]. A numbered read goes back without its number instead, and a transaction leader checks by itself.
 [[gnu::noinline]] bool RequestScheduler::needs_receipt(const Request& request) const {
-  // [clients-wait-apart]. So many short replies fit beside the long ones of other clients.
+  // So many short replies fit beside the long ones of other clients.
   constexpr uint64_t kShortRepliesMax = uint64_t{1} << 16;
-  const bool is_apart = passes_others(request.slot, request.flags, request.ordered_with);
-  if (is_apart && request.number - request.answered_below < kShortRepliesMax && !may_reply_long(request)) return false;
+  const bool may_reply_long = request.command == nullptr || may_return_data(*request.command, request.args);
+  if (request.to.flow != 0 && request.number - request.answered_below < kShortRepliesMax && !may_reply_long)
+    return false;
   return !request.may_lose_number && !request.has(protocol::kRequestSpans) &&
          store_.chains().senders().needs_receipt(request.slot, request.sender, request.number, request.answered_below,
-                                                 may_reply_long(request));
+                                                 may_reply_long);
 }
 
 std::optional<Wait> RequestScheduler::wait_unless_running(const Request& request, HoldReason reason) {
@@ -196,12 +144,7 @@ bool RequestScheduler::lacks_log(std::span<const protocol::SlotRange> slots) con
 
 // Those that a pause does not hold any more. Once a transaction is decided, its locks keep readers waiting.
 bool RequestScheduler::has_writes_under_way(Slot slot) const {
-  for (const Slot of : {slot, protocol::kNoSlot}) {
-    const auto end = queues_.upper_bound({of, kNoConn, UINT64_MAX});
-    const auto writes = [](const auto& queue) { return !queue.second.front()->request.to.reads; };
-    if (std::any_of(queues_.lower_bound({of, kNoConn, 0}), end, writes)) return true;
-  }
-  return leader_.leads_write(slot);
+  return parked_.has_writer(slot) || parked_.has_writer(protocol::kNoSlot) || leader_.leads_write(slot);
 }
 
 // The coordinators' leader is asked with the next heartbeat, which leaves at once.
@@ -328,7 +271,7 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
     if (!name.empty()) return wait_for_script(request, std::move(name));
   }
   if (spans) {
-    leader_.begin(request, request.payload, request.flags, Purpose::request, request.was_held);
+    leader_.begin(request, request.payload, request.flags);
     return request.source->after_try(request, true);
   }
   const auto writes = [this](const auto& queued) { return may_change_keys(*queued.spec, queued.args); };

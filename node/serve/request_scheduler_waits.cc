@@ -1,4 +1,4 @@
-// The part of RequestScheduler that keeps the parked requests, and ends their waits [named-waits].
+// The part of RequestScheduler that runs the parked requests, and ends their waits [named-waits].
 #include <algorithm>
 
 #include "base/text.h"
@@ -21,40 +21,27 @@ bool waits_for_turn(const Wait& wait) {
          wait.reason == HoldReason::receipt;
 }
 
-size_t cost(const Request& request) {
-  return sizeof(OwnedRequest) + request.payload.size() + 2 * request.args.size_bytes() + request.slots.size_bytes();
+// A read that any member may answer waits there only for the link. For anything else it goes to the head.
+bool may_wait(const Request& request, const Wait& wait) {
+  return !request.to.any_member ||
+         (request.to.flow != 0 && (wait.reason == HoldReason::room || wait.reason == HoldReason::order));
 }
 
 }  // namespace
 
-// A read that any member may answer has no order, so it goes back to wait in the head's order.
 void RequestScheduler::park(Request& request, Wait wait) {
-  // Large requests have a limit of their own, so that one of them leaves room for all others.
-  const bool ordinary = cost(request) <= kParkedBytesMax;
-  size_t& bytes = ordinary ? parked_bytes_ : large_bytes_;
-  // The budget of clients covers the requests of direct ones.
-  const size_t most = request.is_direct() || bytes == 0 ? kParkedBytesMax : store_.memory.queue_bytes_max();
-  const bool fits = ordinary ? bytes + cost(request) <= most : bytes + request.payload.size() <= kLargeBytesMax;
+  const bool fits = parked_.has_room_for(request, store_.memory.queue_bytes_max());
   if (!fits && wait.reason == HoldReason::log) return give_up(request, protocol::errors::kLogsBehind);
-  if (request.to.any_member || (!fits && wait.reason != HoldReason::execution)) {
+  if (!may_wait(request, wait) || (!fits && wait.reason != HoldReason::execution)) {
     if (wait.ticket != 0) store_.locks().leave(wait.slot, wait.ticket);
     return request.source->send_back(request, ReplyStatus::bounced);
   }
-  if (wait.reason == HoldReason::order) {
+  if (wait.reason == HoldReason::order && !request.to.any_member) {
     wait.awaited = want_keys(request);  // so that one fetch serves a whole pipeline
     wait.as_of = view_.table.version();
   }
-  const bool unordered = (request.slot == protocol::kNoSlot || is_export(request)) && !request.is_direct();
-  const uint64_t sender = unordered ? request.to.request + 1 : request.to.ticket.client;
-  const auto queue = queues_.try_emplace({request.slot, request.to.link, sender}).first;
-  may_be_behind_held_ |= !queue->second.empty() && queue->second.back()->is_held;
-  Parked& parked = parked_.emplace_back(request, std::move(wait), queue);
-  parked.in_queue = queue->second.insert(queue->second.end(), &parked);
-  if (store_.arrivals.any_large()) parked.peek = peeks_.begin_early(parked.request);
-  parked.of_client = parked_by_client_.try_emplace({request.slot, request.to.link, request.ordered_with}).first;
-  ++parked.of_client->second;
-  parked.cost = cost(request);
-  bytes += parked.cost;
+  Parked& parked = parked_.add(request, std::move(wait));
+  if (store_.arrivals.any_large() && !request.to.any_member) parked.peek = peeks_.begin_early(parked.request);
   request.source->hold(request, parked.wait.reason);
   check_at_ = std::min(check_at_, deadline(parked));
 }
@@ -64,34 +51,22 @@ void RequestScheduler::end_wait(const Parked& parked) {
   parked.request.source->end_hold(parked.request, parked.wait.reason);
 }
 
-void RequestScheduler::remove(Iterator parked) {
-  (parked->cost <= kParkedBytesMax ? parked_bytes_ : large_bytes_) -= parked->cost;
-  if (--parked->of_client->second == 0) parked_by_client_.erase(parked->of_client);
-  parked->queue->second.erase(parked->in_queue);
-  if (parked->queue->second.empty()) queues_.erase(parked->queue);
-  parked_.erase(parked);
-}
-
 void RequestScheduler::forget(ConnId link, session::ClientId client) {
-  for (auto next = parked_.begin(); next != parked_.end();) {
-    const auto parked = next++;
-    if (parked->request.to.link != link || parked->request.to.ticket.client != client) continue;
-    end_wait(*parked);
-    remove(parked);
+  for (auto next = parked_.queues().begin(); next != parked_.queues().end();) {
+    const auto queue = next++;
+    const Destination& to = queue->requests.front().request.to;
+    if (to.link != link || to.ticket.client != client) continue;
+    for (; !queue->requests.empty(); parked_.remove_first(*queue)) end_wait(queue->requests.front());
+    parked_.end_turn(queue);
   }
 }
 
-void RequestScheduler::follow(ConnId link, const protocol::HoldRequests& wishes) {
-  for (Parked& parked : parked_) {
-    if (parked.request.to.link != link) continue;
-    const auto is_among = [&](const auto& ids) { return std::ranges::binary_search(ids, parked.request.to.request); };
-    parked.request.is_abandoned |= is_among(wishes.abandoned);
-    parked.is_held =
-        (parked.is_held || is_among(wishes.held)) && !is_among(wishes.released) && !parked.request.is_abandoned;
-    parked.request.was_held |= parked.is_held;
-    may_be_behind_held_ |= parked.is_held;
+void RequestScheduler::abandon(ConnId link, std::span<const uint64_t> ids) {
+  for (ParkedRequests::Queue& queue : parked_.queues()) {
+    if (queue.requests.front().request.to.link != link) continue;
+    for (Parked& parked : queue.requests)
+      parked.request.is_abandoned |= std::ranges::binary_search(ids, parked.request.to.request);
   }
-  leader_.expect_long_replies(link, wishes.held);
 }
 
 uint64_t RequestScheduler::changes() const {
@@ -115,7 +90,7 @@ bool RequestScheduler::must_wait(Parked& parked) const {
     case HoldReason::execution:
       return !parked.executed;
     case HoldReason::room:
-      return view_.serving() && !has_room(parked.request);
+      return view_.serving() && !parked.request.is_abandoned && !has_room(parked.request);
     case HoldReason::receipt:
       return view_.serving() && needs_receipt(parked.request);
     case HoldReason::slot:
@@ -133,7 +108,7 @@ bool RequestScheduler::must_wait(Parked& parked) const {
       return !wait.locks.empty() || is_busy(parked.request) || awaits_fetch(parked) ||
              (wait.ticket != 0 && !store_.may_go(wait.slot, wait.ticket, view_.key_time()));
     default:
-      return is_busy(parked.request);
+      return is_busy(parked.request) || parked_.has_write_before(parked.request);
   }
 }
 
@@ -158,73 +133,31 @@ bool RequestScheduler::is_in_doubt(const Wait& wait) const {
   return wait.ticket != 0 && has_keys_in_doubt(view_.table, store_.locks(), wait.slot);
 }
 
-// [clients-wait-apart]. A held request goes to the end of its queue, unless a later one has to take it along. The first
-// of a queue stays if it waits for anything but its turn.
-void RequestScheduler::put_held_last() {
-  struct Staying {  // the later requests of one queue that keep their places
-    std::set<uint64_t> clients;
-    uint32_t attempt = 0;
-    bool take_all_along = false;
-  };
-  std::map<Queues::key_type, Staying> staying;
-  std::vector<Iterator> moving;
-  for (auto parked = parked_.end(); parked != parked_.begin();) {
-    const Request& request = (--parked)->request;
-    Staying& later = staying[parked->queue->first];
-    later.take_all_along |=
-        !later.clients.empty() && (request.ordered_with == 0 || request.to.attempt != later.attempt);
-    const bool is_needed = later.take_all_along || later.clients.contains(request.ordered_with);
-    if (parked->is_held && !is_needed && waits_for_turn(parked->wait)) {
-      moving.push_back(parked);
-      continue;
-    }
-    later.clients.insert(request.ordered_with);
-    later.attempt = request.to.attempt;
-    later.take_all_along |= !passes_others(request.slot, request.flags, request.ordered_with);
-  }
-  std::ranges::reverse(moving);
-  for (const Iterator parked : moving) {
-    auto& queue = parked->queue->second;
-    if (staying[parked->queue->first].clients.empty()) continue;
-    queue.splice(queue.end(), queue, parked->in_queue);
-    parked_.splice(parked_.end(), parked_, parked);
-  }
-}
-
+// [short-replies-pass]. A long reply fills the link, or keeps the slot busy. So those who expect short ones go first
+// after each. They do not always, because they may be slow too.
 void RequestScheduler::run_parked() {
-  if (std::exchange(may_be_behind_held_, false)) put_held_last();
-  // Its tries for locked keys count as changes, which must not cause further tries.
-  const bool is_moving = view_.table.placement().is_moving();
-  if (std::exchange(may_be_behind_receipt_, false) || (is_moving && checked_as_of_ != changes())) let_parked_pass();
   checked_as_of_ = changes();
   check_at_ = kNever;
   advanced_.clear();
   size_t left = kParkedPerTurnMax;
-  for (auto next = parked_.begin(); next != parked_.end() && left > 0;) {
-    const auto parked = next++;
-    const bool is_first = parked->queue->second.front() == &*parked;
-    if (is_first && advance(parked)) --left;
-  }
-  if (left == 0 || may_be_behind_receipt_) check_at_ = view_.now.mono;
+  if (short_replies_go_first_) take_turns(false, left);
+  take_turns(true, left);
+  if (left == 0) check_at_ = view_.now.mono;
 }
 
-// [clients-wait-apart]. The first request of a queue may wait for seconds, for a large key or for very many keys. Those
-// that could not pass it when they came try again, because their keys may have arrived. They also try when the first
-// begins to wait for a receipt. It may be bounced for that, and they would then have to queue a second time.
-void RequestScheduler::let_parked_pass() {
-  if (parked_.size() == queues_.size()) return;  // nobody is behind another
-  Counts earlier;
-  for (auto next = parked_.begin(); next != parked_.end();) {
-    const auto parked = next++;
-    Request& request = parked->request;
-    const bool is_behind = parked->in_queue != parked->queue->second.begin() && !request.is_direct();
-    if (!is_behind || parked->is_held || awaits_fetch(*parked) || !may_pass(request, earlier) || !has_room(request) ||
-        !pass(request, &*parked)) {
-      ++earlier[parked->of_client->first];
-      continue;
+// Each queue runs until it has to wait, but `left` requests run at most.
+void RequestScheduler::take_turns(bool with_long_replies, size_t& left) {
+  auto next = parked_.queues().begin();
+  for (size_t visits = parked_.queues().size(); visits > 0 && left > 0; --visits) {
+    const auto queue = next++;
+    const size_t left_before = left;
+    for (; left > 0 && !queue->requests.empty(); --left) {
+      Parked& first = queue->requests.front();
+      if ((first.request.expects_long_reply && !with_long_replies) || !advance(first)) break;
+      short_replies_go_first_ = first.request.expects_long_reply;
+      parked_.remove_first(*queue);
     }
-    end_wait(*parked);
-    remove(parked);
+    if (left != left_before) parked_.end_turn(queue);
   }
 }
 
@@ -239,80 +172,67 @@ Micros RequestScheduler::keys_progressed_at(const Parked& parked) const {
   return copied_at > parked.request.to.came_at && !is_in_doubt(wait) ? copied_at : 0;
 }
 
-// Retries the request, or fails it. Returns whether it has left the queue.
-bool RequestScheduler::advance(Iterator parked) {
-  Request& request = parked->request;
+// Retries the request, or fails it. Returns whether it has ended.
+bool RequestScheduler::advance(Parked& parked) {
+  Request& request = parked.request;
   // [queue-is-no-failure]: its time begins again whenever its queue moves.
-  const bool is_in_queue = waits_for_turn(parked->wait);
+  const bool is_in_queue = waits_for_turn(parked.wait);
   const bool has_moved =
       is_in_queue ? advanced_.contains(request.slot)
-                  : parked->wait.reason == HoldReason::slot && !advanced_.empty() && store_.memory.backpressure();
-  const bool may_go = !must_wait(*parked);
-  const bool moves_now = has_moved || (may_go && parked->wait.reason == HoldReason::room);
-  if (const Micros moved_at = moves_now ? view_.now.mono : keys_progressed_at(*parked);
+                  : parked.wait.reason == HoldReason::slot && !advanced_.empty() && store_.memory.backpressure();
+  const bool may_go = !must_wait(parked);
+  const bool moves_now = has_moved || (may_go && parked.wait.reason == HoldReason::room);
+  if (const Micros moved_at = moves_now ? view_.now.mono : keys_progressed_at(parked);
       moves_now || moved_at > request.to.came_at) {
     request.to.came_at = moved_at;
     request.to.has_queued = true;
   }
   // The reply to a direct client times out at the same deadline, so a late write would have an unknown outcome.
-  const bool too_late = request.is_direct() && deadline(*parked) <= view_.now.mono;
-  // Any request that is not held takes the earlier ones of its queue along [late-window].
-  if (may_go && std::ranges::all_of(parked->queue->second, &Parked::is_held)) {
-    end_wait(*parked);
-    parked->wait = {HoldReason::room};
-  } else if (!too_late && may_go) {
-    end_wait(*parked);
-    std::optional<Wait> wait = parked->executed ? std::nullopt : run(request, &parked->wait);
-    // [key-queue]: it has waited behind another request of its router, and shares the turn of that one. Otherwise only
-    // one request of each router would run between two transactions.
-    const bool shares_turn = wait && wait->ticket != 0 && parked->wait.reason == HoldReason::order;
+  const bool too_late = request.is_direct() && deadline(parked) <= view_.now.mono;
+  if (!too_late && may_go) {
+    end_wait(parked);
+    std::optional<Wait> wait = parked.executed ? std::nullopt : run(request, &parked.wait);
+    // [key-queue]: it has waited behind another request of its client, and shares the turn of that one. Otherwise only
+    // one request of each client would run between two transactions.
+    const bool shares_turn = wait && wait->ticket != 0 && parked.wait.reason == HoldReason::order;
     if (shares_turn && !store_.locks().is_locked(wait->slot, wait->ticket)) {
       const Wait turn = *std::move(wait);
       store_.locks().leave(turn.slot, turn.ticket);
       wait = run(request, &turn);
     }
-    if (wait && wait->is_for_arrival() && peeks_.answer(request, parked->peek))
+    if (wait && wait->is_for_arrival() && peeks_.answer(request, parked.peek))
       wait = request.source->after_try(request, true);
     if (!wait || wait->reason == HoldReason::execution) {
       advanced_.insert(request.slot);
       if (is_in_queue) advanced_at_ = view_.now.mono;
     }
-    if (!wait) {
-      remove(parked);
+    if (wait && !may_wait(request, *wait)) {
+      if (wait->ticket != 0) store_.locks().leave(wait->slot, wait->ticket);
+      request.source->send_back(request, ReplyStatus::bounced);
       return true;
     }
-    may_be_behind_receipt_ |= wait->reason == HoldReason::receipt && parked->wait.reason != HoldReason::receipt;
-    parked->wait = *std::move(wait);
-    request.source->hold(request, parked->wait.reason);
+    if (!wait) return true;
+    parked.wait = *std::move(wait);
+    request.source->hold(request, parked.wait.reason);
   }
-  if (parked->wait.reason == HoldReason::execution) return false;
+  if (parked.wait.reason == HoldReason::execution) return false;
   return end_if_hopeless(parked);
 }
 
-// Returns whether the request has left the queue.
-bool RequestScheduler::end_if_hopeless(Iterator parked) {
-  Request& request = parked->request;
-  const Wait& wait = parked->wait;
-  const bool may_take_long = wait.reason == HoldReason::keys || wait.reason == HoldReason::receipt;
-  if (may_take_long && request.source->will_be_bounced(request)) {
-    end_wait(*parked);
-    request.source->send_back(request, ReplyStatus::bounced);
-    remove(parked);
-    return true;
-  }
-  const bool is_behind_copy = wait.ticket != 0 && store_.locks().copied_at(wait.slot) != 0;
-  if (wait.is_for_arrival() || is_behind_copy) request.source->awaits_move(request);
+// Returns whether the request has ended.
+bool RequestScheduler::end_if_hopeless(Parked& parked) {
+  Request& request = parked.request;
+  const Wait& wait = parked.wait;
   std::string_view error = is_busy(request) ? busy_error(request.slot, request.to.came_at) : std::string_view();
-  if (const Micros late_at = deadline(*parked); error.empty() && view_.now.mono < late_at) {
+  if (const Micros late_at = deadline(parked); error.empty() && view_.now.mono < late_at) {
     check_at_ = std::min(check_at_, late_at);
     return false;
   }
   if (error.empty() && wait.reason == HoldReason::keys)
     error = rule_for(is_in_doubt(wait) ? Cause::unserved : Cause::keys).error;
   if (wait.reason == HoldReason::log) error = rule_for(Cause::log).error;
-  end_wait(*parked);
+  end_wait(parked);
   give_up(request, error);
-  remove(parked);
   return true;
 }
 
@@ -332,12 +252,14 @@ Micros RequestScheduler::next_tick() const {
   return checked_as_of_ != changes() ? view_.now.mono : check_at_;
 }
 
-RequestScheduler::Parked* RequestScheduler::find_suspended(const Destination& to) {
+Parked* RequestScheduler::find_suspended(const Destination& to) {
   if (to.link != kNoConn) return nullptr;
-  const auto found = std::find_if(parked_.begin(), parked_.end(), [&to](const Parked& parked) {
-    return parked.wait.reason == HoldReason::execution && parked.request.to.ticket.client == to.ticket.client;
-  });
-  return found == parked_.end() ? nullptr : &*found;
+  for (ParkedRequests::Queue& queue : parked_.queues()) {
+    if (queue.requests.empty()) continue;
+    Parked& first = queue.requests.front();
+    if (first.wait.reason == HoldReason::execution && first.request.to.ticket.client == to.ticket.client) return &first;
+  }
+  return nullptr;
 }
 
 void RequestScheduler::execution_ended(const Destination& to) {
@@ -359,17 +281,18 @@ bool RequestScheduler::execution_undone(const Destination& to, std::optional<Slo
 
 std::vector<std::pair<Slot, Destination>> RequestScheduler::in_line() const {
   std::vector<std::pair<Slot, Destination>> found = store_.executions.suspended();
-  for (const Parked& parked : parked_) {
-    const bool for_script = parked.queue->second.front()->wait.reason == HoldReason::script;
-    if (!for_script && parked.request.slot != protocol::kNoSlot)
-      found.emplace_back(parked.request.slot, parked.request.to);
+  for (const ParkedRequests::Queue& queue : parked_.queues()) {
+    const Parked& first = queue.requests.front();
+    if (first.wait.reason == HoldReason::script || first.request.slot == protocol::kNoSlot) continue;
+    for (const Parked& parked : queue.requests) found.emplace_back(parked.request.slot, parked.request.to);
   }
   return found;
 }
 
 size_t RequestScheduler::count_parked() const {
-  return static_cast<size_t>(std::count_if(parked_.begin(), parked_.end(), [](const Parked& parked) {
-    return parked.request.is_direct() && parked.wait.reason != HoldReason::execution;
+  return static_cast<size_t>(std::ranges::count_if(parked_.queues(), [](const ParkedRequests::Queue& queue) {
+    return !queue.requests.empty() && queue.requests.front().request.is_direct() &&
+           queue.requests.front().wait.reason != HoldReason::execution;
   }));
 }
 

@@ -20,6 +20,7 @@ using protocol::ReplyStatus;
 constexpr Micros kEarlyKeptFor = 100 * kMicrosPerMilli;
 constexpr size_t kAlwaysParsedBytesMax = size_t{64} << 10;
 constexpr size_t kEarlyBytesMax = size_t{16} << 20;
+constexpr uint32_t kNamedFlow = uint32_t{1} << 31;  // so that Destination::flow is not 0
 
 // An older list than the sender's does not have the user's rights. The request is then bounced.
 protocol::UserRef user_of_scripts(const session::KnownUsers& users, const protocol::Judgement& judged) {
@@ -62,9 +63,10 @@ bool would_miss_keys(const Store& store, const Request& request) {
     const size_t before = items.size();
     if (!protocol::take_item(items, head, payload)) break;
     size = before - items.size();
-    const bool is_command = (head.flags & protocol::kRequestTransaction) == 0 && head.db < engine::kDatabaseCount;
+    const bool is_command =
+        (head.flags & protocol::kRequestTransaction) == 0 && head.database() < engine::kDatabaseCount;
     std::string_view rest = payload;
-    batched = is_command && batch_.add(rest, head.db) && rest.empty() ? &batch_.requests().back() : nullptr;
+    batched = is_command && batch_.add(rest, head.database()) && rest.empty() ? &batch_.requests().back() : nullptr;
   }
   store_.look_ahead_at(batch_.requests());
   return {parsed_.data(), count};
@@ -101,18 +103,17 @@ bool would_miss_keys(const Store& store, const Request& request) {
   requests_.submit(request);
 }
 
-void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_abandoned, bool was_held) {
+void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_abandoned) {
   const protocol::Request& head = parsed.head;
   Request request;
   request.payload = parsed.payload;
   if (head.slot >= kSlotCount) return answer(sender.link, head.id, 0, ReplyStatus::bounced, {});
   request.source = this;
   request.is_abandoned = is_abandoned;
-  request.was_held = was_held;
   request.flags = head.flags;
   request.epoch = head.epoch;
   request.slot = head.slot;
-  request.db = head.db & (protocol::kNoTouchInDb - 1);
+  request.db = head.database();
   request.no_touch = head.db >= protocol::kNoTouchInDb;
   request.resp = protocol::resp_of(head.flags);
   request.sender = sender.incarnation;
@@ -123,12 +124,19 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_
   request.may_span = true;
   request.tracks = request.has(protocol::kRequestTracks);
   request.monitored = request.has(protocol::kRequestMonitored);
-  request.client = (head.flags & protocol::kPassesOthers) != 0 ? 0 : head.client;
-  request.ordered_with = head.client;
+  request.client = (head.flags & protocol::kIgnoresClient) != 0 ? 0 : head.client;
   const protocol::Judgement judged = head.judgement();
   request.users_revision = judged.revision;
   if (!judged.user.empty()) request.user = user_of_scripts(sessions_.users(), judged);
-  request.to = {this, sender.link, head.id, {}, view_.now.mono, head.attempt, false, is_replica_read(head)};
+  request.to = {this, sender.link, head.id, {}, view_.now.mono, 0, head.attempt, false, is_replica_read(head)};
+  if (head.has_flow()) {
+    request.to.flow = head.flow.client | kNamedFlow;
+    request.since = head.flow.since;
+    request.room = head.flow.room;
+    request.expects_long_reply = head.flow.room > kOutputLowWater;
+    request.is_probe = (head.flow.flags & protocol::InFlow::kProbe) != 0;
+    request.is_behind_all = (head.flow.flags & protocol::InFlow::kBehindAll) != 0;
+  }
   parsed.batched != nullptr ? submit_command(request, parsed.batched) : submit_unbatched(request);
 }
 
@@ -152,22 +160,31 @@ bool RouterRequests::refuse_too_large(const Request& request) {
 
 [[gnu::flatten]] RequestSource::Admission RouterRequests::admit(Request& request) {
   request.stays = keeps_early_ && early_bytes_ < kEarlyBytesMax;
-  if (has_other_users(request)) {
+  if (request.slot == protocol::kNoSlot) {  // [walks-repeat]
+    if (!has_other_users(request) && view_.serving() && request.epoch == view_.table.era() &&
+        !would_miss_keys(store_, request))
+      return Admission::head;
     send_back(request, ReplyStatus::bounced);
     return Admission::answered;
   }
-  if (request.slot == protocol::kNoSlot) {
-    if (view_.serving() && request.epoch == view_.table.era() && !would_miss_keys(store_, request))
-      return Admission::head;  // [walks-repeat]
-  } else if (!request.to.any_member) {
-    if (!must_bounce(request)) return Admission::head;
-  } else if (may_read(request)) {
-    if (store_.chains().heads(request.slot, 0)) return Admission::head;
-    if (protocol::reads_named_keys(*request.command) && engine::Database::runs(request.command->id))
-      return Admission::member;
+  const bool heads = !request.to.any_member || store_.chains().heads(request.slot, 0);
+  const bool serves =
+      request.to.any_member ? may_read(request, heads) : store_.chains().takes_request(request.slot, request.epoch);
+  if (!serves || !view_.serving() || has_other_users(request)) {
+    stop_flow(request.slot, request.to, ReplyStatus::bounced);
+    return Admission::answered;
   }
-  send_back(request, ReplyStatus::bounced);
-  return Admission::answered;
+  const Sender& sender = sender_of(request.to.link);
+  if (sender.stopped.stops(request.slot, request.to, request.since)) {
+    send_back(request, ReplyStatus::bounced);
+    return Admission::answered;
+  }
+  request.must_fit = sender.spare_room == 0 && request.room != protocol::kAnyRoom;
+  if (request.is_probe) [[unlikely]] {
+    request.is_probe = false;
+    answer(request.to.link, request.to.request, request.slot, ReplyStatus::in_line, {});
+  }
+  return heads ? Admission::head : Admission::member;
 }
 
 // Whether the sender has missed a revocation [requests-state-revision], or knows more about the user of a script than
@@ -178,43 +195,36 @@ bool RouterRequests::has_other_users(const Request& request) const {
          (request.user != nullptr && request.users_revision > users.list().revision);
 }
 
-// Whether this member cannot execute the request now. Later requests must not overtake a bounced request of the same
-// slot [client-order].
-[[gnu::always_inline]] inline bool RouterRequests::must_bounce(Request& request) {
-  Sender& sender = senders_.at(request.to.link);
-  const auto bounced = sender.bounced.find(request.slot);
-  const bool behind = bounced != sender.bounced.end() && request.to.attempt <= bounced->second;
-  if (behind || !view_.serving() || !store_.chains().takes_request(request.slot, request.epoch)) return true;
-  if (bounced == sender.bounced.end()) return false;
-  sender.bounced.erase(bounced);
-  request.is_probe = true;
-  if (view_.table.placement().is_moving()) requests_.note_change();  // for awaits_move()
-  return false;
-}
-
-// After a bounce, a router waits for all its requests in the slot, and then for the first one that it sends again.
-bool RouterRequests::will_be_bounced(const Request& request) const {
-  const auto& bounced = senders_.at(request.to.link).bounced;
-  const auto last = bounced.find(request.slot);
-  return last != bounced.end() && request.to.attempt <= last->second;
-}
-
-void RouterRequests::awaits_move(Request& request) {
-  if (requests_.passes_others(request.slot, request.flags, request.ordered_with) &&
-      std::exchange(request.is_probe, false))
-    answer(request.to.link, request.to.request, request.slot, ReplyStatus::in_line, {});
-}
-
-// Whether this member may answer a read of the slot [lease-check, reply-waits], as its head or not.
-[[gnu::always_inline]] inline bool RouterRequests::may_read(const Request& request) const {
+// Whether this member may answer a read of the slot while it has a lease [lease-check, reply-waits].
+[[gnu::always_inline]] inline bool RouterRequests::may_read(const Request& request, bool heads) const {
   const Chains::View view = store_.chains().view(request.slot);
-  return view_.serving() && view.active && request.epoch <= view.epoch;
+  return view.active && request.epoch <= view.epoch &&
+         (heads || (protocol::reads_named_keys(*request.command) && engine::Database::runs(request.command->id)));
 }
 
-bool RouterRequests::has_room(const Destination& to) {
+bool RouterRequests::has_queue(const Destination& to) {
+  const Sender& sender = sender_of(to.link);
+  return sender.has_blocked_input || sender.waiting_for_link > 0;
+}
+
+bool RouterRequests::find_room(const RequestContext& requested, size_t reply_bytes) {
+  const auto sender = senders_.find(requested.to.link);
+  return sender == senders_.end() || sender->second.take_spare_room(reply_bytes - requested.room);
+}
+
+void RouterRequests::too_long(const RequestContext& requested, size_t reply_bytes) {
+  if (senders_.contains(requested.to.link))
+    stop_flow(requested.slot, requested.to, ReplyStatus::too_long, concat(reply_bytes));
+}
+
+bool RouterRequests::has_room(const Request& request) {
+  const Destination& to = request.to;
   store_.memory.update_backpressure();
   if (store_.memory.backpressure()) return false;
-  if (!reply_frames_.is_full(to.link, store_.memory.queue_bytes_max())) return true;
+  // [short-replies-pass]. A long reply begins only on a link that is nearly empty, and whose input has been read.
+  const bool yields = request.expects_long_reply && !reply_frames_.has_pieces() &&
+                      (transport_.unsent(to.link) > kOutputLowWater || sender_of(to.link).has_blocked_input);
+  if (!yields && !reply_frames_.is_full(to.link, store_.memory.queue_bytes_max())) return true;
   if (to.link != turn_of_parked_ && has_waited_for_link(to.link)) give_turn_to_parked(to.link);
   return to.link == turn_of_parked_;
 }
@@ -250,19 +260,22 @@ std::optional<Wait> RouterRequests::after_try(Request& request, bool taken) {
   early_bytes_ += request.payload.size();
 }
 
-// Reads for any member have no order among the requests of their slot, so they do not change its attempts.
 [[gnu::noinline]] void RouterRequests::send_back(Slot slot, const Destination& to, ReplyStatus status) {
   if (slot == protocol::kNoSlot) return release_all(to, {}, "*0\r\n");
-  if (to.any_member && status != ReplyStatus::spans) {
+  if (status == ReplyStatus::expired) return answer(to.link, to.request, slot, status, {});
+  stop_flow(slot, to, status == ReplyStatus::bounced && to.flow != 0 ? ReplyStatus::deferred : status);
+}
+
+[[gnu::noinline]] void RouterRequests::stop_flow(Slot slot, const Destination& to, ReplyStatus status,
+                                                 std::string_view body) {
+  sender_of(to.link).stopped.add(slot, to);
+  if (to.any_member && status != ReplyStatus::spans && status != ReplyStatus::too_long) {
     ++counts_.referred;
     status = ReplyStatus::ask_head;
-  } else if (status != ReplyStatus::expired) {
-    uint32_t& attempt = senders_.at(to.link).bounced[slot];
-    attempt = std::max(attempt, to.attempt);
+  } else {
     ++counts_.bounced;
-    requests_.note_change();  // for will_be_bounced()
   }
-  answer(to.link, to.request, slot, status, {});
+  answer(to.link, to.request, slot, status, body);
 }
 
 void RouterRequests::refuse(const Request& request, std::string_view why) {
@@ -273,9 +286,14 @@ void RouterRequests::refuse(const Request& request, std::string_view why) {
 
 // The request may have used most of its time before it was read, such as while this node waited for its own disk. So
 // the router is told at once to wait on, and the client gets MISCONF instead of a time-out [log-brakes].
-void RouterRequests::hold(const Request& request, session::HoldReason /*reason*/) {
+void RouterRequests::hold(const Request& request, session::HoldReason reason) {
+  if (reason == session::HoldReason::room) ++sender_of(request.to.link).waiting_for_link;
   if (view_.table.lacks_log(request.slot))
     answer(request.to.link, request.to.request, request.slot, ReplyStatus::in_line, {});
+}
+
+void RouterRequests::end_hold(const Request& request, session::HoldReason reason) {
+  if (reason == session::HoldReason::room) --sender_of(request.to.link).waiting_for_link;
 }
 
 void RouterRequests::on_stop_waiting(ConnId link, std::string_view payload) {
@@ -351,10 +369,9 @@ void RouterRequests::read_jointly(ConnId link, const protocol::SlotsRequest& hea
   if (!sessions_.users().is_outdated(head.users_revision)) {  // [requests-state-revision]
     read = joint_reader_.read(head, body, senders_.at(link).incarnation);
   }
-  // The router would keep these replies until the other legs have come, behind the requests of all other clients.
-  const bool is_limited = store_.memory.budget().in_flight != MemoryBudget::kUnlimited;
   const size_t bytes = read.split ? read.split->size() : read.body.size();
-  if (read.has_declined && is_limited && bytes > kOutputLowWater) read = {{}, read.command, true};
+  if (bytes > head.room && !sender_of(link).take_spare_room(bytes - head.room))  // [reply-room]
+    read = {{}, CommandId::count_, true};
   if (read.has_declined) ++counts_.referred;
   if (read.command != CommandId::count_) count_answered_at_once(read.command);
   constexpr auto kType = protocol::FrameType::slots_reply;
@@ -366,7 +383,7 @@ void RouterRequests::read_jointly(ConnId link, const protocol::SlotsRequest& hea
 
 // Each leg gets an error, because the router would send a declined one again.
 void RouterRequests::skip_joint_read(ConnId link, const protocol::SlotsRequest& head, std::string_view body) {
-  const std::string error = protocol::error_reply(kAbandonedRead);
+  const std::string error = protocol::error_reply(protocol::kAbandonedRead);
   std::string replies;
   protocol::JointRead joint;
   if ((head.flags & protocol::kRequestTransaction) != 0) {

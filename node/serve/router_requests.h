@@ -16,6 +16,7 @@
 #include "base/time.h"
 #include "node/serve/joint_reader.h"
 #include "node/serve/request_scheduler.h"
+#include "node/serve/stopped_flows.h"
 #include "protocol/command/command.h"
 #include "protocol/wire/batch.h"
 #include "session/client/request_batch.h"
@@ -38,10 +39,17 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   struct Sender {
     ConnId link = kNoConn;
     Incarnation incarnation = 0;
-    std::unordered_map<Slot, uint32_t> bounced = {};  // by slot, the last attempt that was bounced [client-order]
+    StoppedFlows stopped = {};
+    uint64_t spare_room = 0;      // bytes [spare-room]
+    size_t waiting_for_link = 0;  // parked requests
     // A parked request may run when Transport::backlog_sent() exceeds this. It is empty until one finds the link full.
     std::optional<uint64_t> clears_at = {};
     bool has_blocked_input = false;  // such input has its turn first
+
+    // A reply that does not fit uses the spare room up too.
+    [[nodiscard]] bool take_spare_room(uint64_t bytes) {
+      return std::exchange(spare_room, spare_room - std::min(spare_room, bytes)) >= bytes;
+    }
   };
   struct Counts {
     std::array<uint64_t, protocol::kCommandCount> requests{};
@@ -68,8 +76,9 @@ class RouterRequests final : private RequestSource, private AnswerSink {
     return senders_.insert_or_assign(link, Sender{link, incarnation}).first->second;
   }
   void remove_sender(ConnId link) {
-    senders_.erase(link);
     requests_.forget(link);
+    last_sender_ = nullptr;
+    senders_.erase(link);
     store_.blocking.waiters().forget_link(link);
   }
 
@@ -83,7 +92,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   // Parses the first requests in `items`, the payload of a `request` frame, and loads their keys. The result is empty
   // if there is no whole request. Lifetime: that of `items`, and until the next call or table.
   [[nodiscard]] std::span<const Parsed> parse_batch(std::string_view items);
-  void submit(const Sender& sender, const Parsed& parsed, bool is_abandoned = false, bool was_held = false);
+  void submit(const Sender& sender, const Parsed& parsed, bool is_abandoned = false);
 
   void on_slots_request(ConnId link, std::string_view payload, bool is_abandoned = false);
   void on_stop_waiting(ConnId link, std::string_view payload);
@@ -125,10 +134,13 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   void unsettled(Slot slot, const Destination& to) override;
   void resumed(const Destination& /*to*/) override { requests_.note_change(); }  // others may wait for the slot
   void undone(Slot slot, const Destination& to, std::optional<Slot> wanted) override;
+  [[nodiscard]] bool find_room(const RequestContext& requested, size_t reply_bytes) override;
+  void too_long(const RequestContext& requested, size_t reply_bytes) override;
   void ran(const Destination& to, const protocol::RanLong& run) override;
   [[nodiscard]] Micros wants_runs_from() const override;
   [[nodiscard]] Admission admit(Request& request) override;
-  [[nodiscard]] bool has_room(const Destination& to) override;
+  [[nodiscard]] bool has_room(const Request& request) override;
+  [[nodiscard]] bool has_queue(const Destination& to) override;
   [[nodiscard]] size_t backlog(const Destination& to) const override { return reply_frames_.bytes_of(to.link); }
   [[nodiscard]] std::optional<Wait> after_try(Request& request, bool taken) override;
   [[nodiscard]] std::string* begin_reply(const RequestContext& requested) override;
@@ -138,9 +150,8 @@ class RouterRequests final : private RequestSource, private AnswerSink {
     send_back(request.slot, request.to, status);
   }
   void refuse(const Request& request, std::string_view why) override;
-  [[nodiscard]] bool will_be_bounced(const Request& request) const override;
-  void awaits_move(Request& request) override;
   void hold(const Request& request, session::HoldReason reason) override;
+  void end_hold(const Request& request, session::HoldReason reason) override;
 
   // Sets the command and its arguments. Returns whether the payload is one known command whose arity fits.
   void submit_unbatched(Request& request);
@@ -153,9 +164,14 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   void skip_joint_read(ConnId link, const protocol::SlotsRequest& head, std::string_view body);
   [[nodiscard]] bool has_other_users(const Request& request) const;
   [[nodiscard]] bool has_waited_for_link(ConnId link);
-  [[nodiscard]] bool may_read(const Request& request) const;
-  [[nodiscard]] bool must_bounce(Request& request);
+  [[nodiscard]] bool may_read(const Request& request, bool heads) const;
+  [[nodiscard]] Sender& sender_of(ConnId link) {
+    if (last_sender_ == nullptr || last_sender_->link != link) last_sender_ = &senders_.at(link);
+    return *last_sender_;
+  }
+  // With `bounced`, the first stops only the request's flow, and the second all flows of the slot.
   void send_back(Slot slot, const Destination& to, protocol::ReplyStatus status);
+  void stop_flow(Slot slot, const Destination& to, protocol::ReplyStatus status, std::string_view body = {});
   void keep_early(const Request& request);
   void try_early(KeyWaiters::Turn turn);
 
@@ -172,6 +188,7 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   const InfoSource info_;
   Transport& transport_;
   std::unordered_map<ConnId, Sender> senders_;      // by link
+  Sender* last_sender_ = nullptr;                   // that was looked up
   std::map<KeyWaiters::Turn, OwnedRequest> early_;  // blocking commands that came before their turn
   size_t early_bytes_ = 0;
   Micros give_up_early_at_ = kNever;

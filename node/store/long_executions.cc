@@ -2,6 +2,7 @@
 
 #include "engine/keyspace/key_store.h"
 #include "node/limits/reply_limit.h"
+#include "node/store/reply_estimate.h"
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {
@@ -20,6 +21,20 @@ bool outgrows(const ResumableExecution& run, const MemoryBudget& budget) {
   const bool is_one_string = protocol::command(run.command()).has(protocol::kLongWithString) &&
                              (run.command() != protocol::CommandId::mget || run.commands().front().args.size() == 2);
   return !is_one_string || run.reply.size() / 3 * 2 > reply_bytes_max(budget);
+}
+
+// [reply-room]. The room that it finds for the reply so far stays its own.
+bool gets_room(ResumableExecution& run) {
+  if (!run.requested.gets_room(run.reply.size())) return false;
+  run.requested.room = static_cast<uint32_t>(std::max<size_t>(run.requested.room, run.reply.size()));
+  return true;
+}
+
+// A command returns about the bytes of its keys at most. One that returns far less is still asked only a few times.
+size_t estimate_whole_reply(const engine::Database& database, const ResumableExecution& run) {
+  constexpr size_t kGrowthMax = 16;
+  const size_t so_far = run.reply.size(), named = named_bytes(database, run.requested.slot, run.commands());
+  return named > so_far ? std::min(named, kGrowthMax * so_far) : 2 * so_far;
 }
 
 }  // namespace
@@ -98,6 +113,7 @@ void LongExecutions::start(const Execution& execution, const engine::ExecContext
   if (run->finds_keys) begin_script(*run, execution, execution.bytes);
   const bool undoable = run->finds_keys || execution.bytes > kShortRequestBytesMax ||
                         execution.command->id == protocol::CommandId::hgetex ||
+                        (execution.must_fit && protocol::may_write(*execution.command)) ||
                         (!member_read && around_.database->may_have_long_elements(execution.slot, execution.db)) ||
                         (!member_read && around_.database->earliest_deadline() <= context.expiry_time());
   const bool ended = run->start(execution, within_budget(context, memory_.budget()), undoable, budget_for_one());
@@ -160,6 +176,10 @@ bool LongExecutions::wind_up(ResumableExecution& run) {
     ending.wanted = run.script_keys.wanted();
     ending.undone = ending.wanted.has_value() || run.script_keys.unsettled();
   }
+  if (!ending.undone && !gets_room(run) && (run.undoable() || run.ops.empty())) {
+    ending.undone = true;
+    ending.too_long = run.reply.size();
+  }
   if (ending.undone) return run.wind_up({}, budget_for_one());
   if (!run.undoable() || run.ops.empty()) return true;
   const std::span<const std::string> ops(&run.ops.slots().front().bytes, 1);
@@ -185,6 +205,7 @@ void LongExecutions::end(ResumableExecution& run) {
   run.report_times();
   if (std::exchange(run.was_suspended, false)) requested.to.receiver->resumed(requested.to);
   if (!ending.error.empty()) return committer_.refuse(requested, ending.error);
+  if (ending.too_long != 0) return requested.to.receiver->too_long(requested, ending.too_long);
   if (ending.undone || run.fiber().given_up())
     return requested.to.receiver->undone(requested.slot, requested.to, ending.wanted);
   if (run.script != nullptr) committer_.tell_calls(run.requested, run.script_keys, around_.rules.placement);
@@ -243,7 +264,14 @@ void LongExecutions::count_buffers() {
 
 // [reply-fits]. When replies outgrow the budget together, the execution with the shortest one begins again later.
 void LongExecutions::limit_replies() {
-  std::vector<ResumableExecution*> growing;
+  std::vector<ResumableExecution*> growing, declined;
+  for (const auto& run : suspended_) {
+    if (!run->winds_up() && !outgrows(*run, memory_.budget()) && !gets_room(*run)) declined.push_back(run.get());
+  }
+  for (ResumableExecution* const run : declined) {
+    run->ending.too_long = estimate_whole_reply(*around_.database, *run);
+    stop(*run, {});
+  }
   uint64_t bytes = 0;
   for (const auto& run : suspended_) {
     if (run->winds_up() || run->reply.size() < kSuspendedRunBytes) continue;

@@ -58,6 +58,30 @@ uint64_t named_bytes(const engine::Database& database, const Execution& executio
   return bytes_of_keys(database, execution.slot, execution.db, *execution.command, execution.args);
 }
 
+uint64_t named_bytes(const engine::Database& database, Slot slot, std::span<const protocol::QueuedCommand> commands) {
+  uint64_t bytes = 0;
+  for (const protocol::QueuedCommand& command : commands)
+    bytes += bytes_of_keys(database, slot, command.db, *command.spec, command.args);
+  return bytes;
+}
+
+bool may_return_data(const protocol::CommandSpec& command, std::span<const std::string_view> args) {
+  if (protocol::runs_script(command) || command.group == protocol::Group::stream) return true;
+  if (command.id != protocol::CommandId::set) return command.key_use.find("access") != std::string_view::npos;
+  return std::ranges::any_of(args.subspan(3), [](auto option) { return equals_ignoring_case(option, "get"); });
+}
+
+bool may_outgrow_room(const engine::Database& database, const Execution& execution) {
+  return protocol::may_write(*execution.command) && may_return_data(*execution.command, execution.args) &&
+         named_bytes(database, execution) > execution.room;
+}
+
+bool may_outgrow_room(const engine::Database& database, const protocol::Transaction& transaction,
+                      const RequestContext& requested) {
+  return (transaction.flags() & (protocol::kWrite | protocol::kMayWrite)) != 0 &&
+         requested.bytes + named_bytes(database, requested.slot, transaction.commands) > requested.room;
+}
+
 bool has_short_reply(const engine::Database& database, const Execution& execution) {
   if (database.slot_bytes(execution.slot, execution.db) <= kCopiedBytesMax) return true;
   if (execution.command->has(protocol::kLongWithString))
@@ -97,11 +121,7 @@ bool may_reply_much(const engine::Database& database, const MemoryBudget& budget
            (budget.is_strict && bytes > static_cast<uint64_t>(budget.in_flight)) ||
            (may_have_long_elements && value_bytes > engine::kPacedBytes);
   };
-  if (!is_too_much(of_slot)) return false;
-  uint64_t of_keys = 0;
-  for (const protocol::QueuedCommand& command : transaction.commands)
-    of_keys += bytes_of_keys(database, requested.slot, command.db, *command.spec, command.args);
-  return is_too_much(of_keys);
+  return is_too_much(of_slot) && is_too_much(named_bytes(database, requested.slot, transaction.commands));
 }
 
 }  // namespace chainring::node

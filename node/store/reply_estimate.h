@@ -5,8 +5,11 @@
 // Thread-safety: that of the database. Units: bytes.
 #pragma once
 
+#include <span>
+#include <string_view>
 #include "base/settings/memory_budget.h"
 #include "engine/database.h"
+
 #include "node/execution/execution.h"
 #include "protocol/wire/transaction.h"
 
@@ -14,6 +17,15 @@ namespace chainring::node {
 
 // The uncompressed size of the keys that the command names. A key counts as often as it is named.
 [[nodiscard]] uint64_t named_bytes(const engine::Database& database, const Execution& execution);
+[[nodiscard]] uint64_t named_bytes(const engine::Database& database, Slot slot,
+                                   std::span<const protocol::QueuedCommand> commands);
+
+// Whether a write can return stored data. The replies of all others take a few bytes.
+[[nodiscard]] bool may_return_data(const protocol::CommandSpec& command, std::span<const std::string_view> args);
+// Whether the request may change something before its reply proves too long for its room [reply-room].
+[[nodiscard]] bool may_outgrow_room(const engine::Database& database, const Execution& execution);
+[[nodiscard]] bool may_outgrow_room(const engine::Database& database, const protocol::Transaction& transaction,
+                                    const RequestContext& requested);
 
 // Whether the reply is certain to be short enough for a copy. REQUIRES: the command is a read, and is not long.
 [[nodiscard]] bool has_short_reply(const engine::Database& database, const Execution& execution);

@@ -79,6 +79,7 @@ class ResumableExecution final : private engine::Pacer {
   struct Ending {
     bool undone = false;
     std::string error;                             // for the client of an undone one; empty: it may run again
+    size_t too_long = 0;                           // see ReplyReceiver::too_long()
     std::optional<Slot> wanted;                    // see ReplyReceiver::undone()
     std::optional<protocol::TransactionId> noted;  // its change goes in pieces, under this id [short-records]
   } ending;

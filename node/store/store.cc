@@ -254,6 +254,7 @@ bool Store::reads_small_value(const Execution& execution, const RequestKeys& key
 }
 
 [[gnu::always_inline]] inline bool Store::may_take_long(const Execution& execution, const RequestKeys& keys) const {
+  if (execution.must_fit && may_outgrow_room(*database_, execution)) return true;
   bool reads_string = execution.command->has(protocol::kLongWithString);
   if (execution.args.size() > 3) {
     if (may_reply_much(*database_, memory.budget(), execution)) return true;
@@ -345,6 +346,7 @@ bool Store::has_turn(const Execution& execution, const RequestKeys& keys) {
   database_->execute(*execution.command, execution.args, context, writer, ops_);
   if (!lent_.empty()) return reply_split(execution, keys, out, begin);
   const size_t bytes = writer.out().size() - begin;
+  if (bytes > execution.room && declines(execution, bytes, out, begin)) return true;
   statistics.note(execution.slot, execution.command->id, execution.bytes, bytes);
   if (out == nullptr) return false;
   const bool leaves = ops_.empty() && bytes <= kCopiedBytesMax && chains_.rests_on(execution.slot, keys.hashes()) == 0;
@@ -353,11 +355,21 @@ bool Store::has_turn(const Execution& execution, const RequestKeys& keys) {
   return leaves;
 }
 
+// [reply-room]. A write that has run inline cannot be undone. It takes the link's spare room, so the next one can.
+[[gnu::noinline]] bool Store::declines(const RequestContext& requested, size_t bytes, std::string* out, size_t begin) {
+  if (requested.gets_room(bytes) || !ops_.empty()) return false;
+  if (out != nullptr) requested.to.receiver->end_reply(requested, *out, begin, false);
+  if (reply_.capacity() > kCopiedBytesMax) std::string().swap(reply_);
+  requested.to.receiver->too_long(requested, bytes);
+  return true;
+}
+
 // [sent-from-storage]
 [[gnu::noinline]] bool Store::reply_split(const Execution& execution, const RequestKeys& keys, std::string* out,
                                           size_t begin) {
   const protocol::SplitReply reply = lent_.take(out != nullptr ? *out : reply_, begin);
   if (out != nullptr) execution.to.receiver->end_reply(execution, *out, begin, false);
+  if (declines(execution, reply.size())) return true;
   statistics.note(execution.slot, execution.command->id, execution.bytes, reply.size());
   if (reply_.capacity() > kCopiedBytesMax) reply_.shrink_to_fit();
   const bool must_wait = !ops_.empty() || chains_.rests_on(execution.slot, keys.hashes()) != 0;  // [reply-waits]
@@ -449,10 +461,12 @@ Store::Outcome Store::execute(const protocol::Transaction& transaction, const Re
     // The answer is remembered: if it were run again, it could succeed after later writes of its client.
     committer.answer(requested, committer.rests_on(requested, watched), reply_);
   } else if (is_long(transaction, requested.bytes) ||
+             (requested.must_fit && may_outgrow_room(*database_, transaction, requested)) ||
              may_reply_much(*database_, memory.budget(), transaction, requested)) {
     executions.start(transaction, requested, context, keys.hashes());
   } else {
     execute_all(*database_, transaction.commands, context, requested.resp, reply_, ops_);
+    if (reply_.size() > requested.room && declines(requested, reply_.size())) return Outcome::taken;
     statistics.note(slot, protocol::CommandId::exec, requested.bytes, reply_.size());
     committer.settle(requested, context.now, ops_, keys.hashes(), reply_);
   }

@@ -170,6 +170,9 @@ class Store final : private ChainObserver {
   [[nodiscard]] bool run_and_reply(const Execution& execution, const RequestKeys& keys,
                                    const engine::ExecContext& context);
   // The rest of that, for a reply with lent strings. Its outline is in `out`, or else in reply_, from `begin` on.
+  // Returns whether the request has been sent back. `out`, if there is one, has its reply from `begin` on.
+  [[nodiscard]] bool declines(const RequestContext& requested, size_t bytes, std::string* out = nullptr,
+                              size_t begin = 0);
   [[nodiscard]] bool reply_split(const Execution& execution, const RequestKeys& keys, std::string* out, size_t begin);
   void watch(const Execution& execution, const RequestKeys& keys);
   // Removes those of these keys that have expired. A watch version also notices the expiry of a key that stays.

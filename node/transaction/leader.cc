@@ -54,7 +54,7 @@ size_t held_bytes_of(std::string_view payload) {
 }  // namespace
 
 void TransactionLeader::begin(const RequestContext& requested, std::string_view payload, uint16_t flags,
-                              Purpose purpose, bool was_held) {
+                              Purpose purpose) {
   Running& running = running_[++last_number_];
   running.number = last_number_;
   running.requested = requested;
@@ -62,7 +62,6 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   request_bytes_ += held_bytes_of(payload);
   running.single = (flags & protocol::kRequestSingle) != 0;
   running.purpose = purpose;
-  running.was_held = was_held;
   running.fails_fast = (flags & protocol::kFailsFast) != 0;
   running.users_revision = inputs_.sessions.users().list().revision;
   running.seed = inputs_.random.next();
@@ -139,14 +138,6 @@ bool TransactionLeader::attach_retry(const RequestContext& again) {
   return true;
 }
 
-void TransactionLeader::expect_long_replies(ConnId link, std::span<const uint64_t> ids) {
-  if (ids.empty()) return;
-  for (auto& [number, running] : running_) {
-    const Destination& to = running.requested.to;
-    running.was_held |= to.link == link && std::ranges::binary_search(ids, to.request);
-  }
-}
-
 bool TransactionLeader::is_full_for(size_t bytes) const {
   return bytes >= kHeavyBytesMin && running_.size() > 1 && request_bytes_ > store_.memory.queue_bytes_max();
 }
@@ -198,13 +189,14 @@ bool TransactionLeader::waits_for_bytes(const Running& running) const {
 
 // Its sender asks the next head, or judges the request again. The later transactions of its client go back with it
 // [transaction-order].
-void TransactionLeader::send_back(Running& running) {
+void TransactionLeader::send_back(Running& running, size_t too_long) {
   const Slot home = running.requested.slot;
   for (Running* next = &running; next != nullptr;) {
     Running& undone = *std::exchange(next, next->position.later);
-    const Destination to = undone.requested.to;
+    const RequestContext requested = undone.requested;
     forget(undone);
-    to.receiver->undone(home, to, std::nullopt);
+    too_long != 0 ? requested.to.receiver->too_long(requested, std::exchange(too_long, 0))
+                  : requested.to.receiver->undone(home, requested.to, std::nullopt);
   }
 }
 
@@ -279,6 +271,12 @@ void TransactionLeader::conclude(Running& first) {
 
   const bool commits = attempt.records() && (!attempt.recorded().empty() || (own != nullptr && !own->empty()));
   if (commits && members.size() > 1 && reply_bytes(members) > SlotDeduplication::kRoomBytes) return break_up(first);
+  if (!std::ranges::all_of(members, [](const Running* one) { return one->requested.gets_room(one->reply.size()); })) {
+    if (members.size() > 1) return break_up(first);
+    const size_t too_long = first.reply.size();  // [reply-room]
+    end_attempt(first);
+    return send_back(first, too_long);
+  }
   std::vector<Committer::Answered> answers;
   for (Running* const member : members) {
     report_times(*member);

@@ -58,9 +58,9 @@ class TransactionLeader {
       : view_(view), store_(store), inputs_(inputs), participant_(participant), messenger_(messenger), tasks_(tasks) {}
 
   // Leads the transaction, and answers the request. `payload`: as protocol/wire/transaction.h has it. `flags`: of
-  // protocol::RequestFlag. `was_held`: see LedTransaction. REQUIRES: chains().heads(requested.slot, 0).
+  // protocol::RequestFlag. REQUIRES: chains().heads(requested.slot, 0).
   void begin(const RequestContext& requested, std::string_view payload, uint16_t flags,
-             Purpose purpose = Purpose::request, bool was_held = false);
+             Purpose purpose = Purpose::request);
   // Leads one command of this node's own. Returns a number for withdraw(). The receiver may be called at once.
   uint64_t begin_own(RequestContext requested, std::span<const std::string_view> args, Purpose purpose);
   // Sends the transaction back, unless it has been decided.
@@ -69,9 +69,6 @@ class TransactionLeader {
   // [transaction-once]. Returns false when there is none. Call it for each write of a router: it also tells what its
   // sender has given up.
   [[nodiscard]] bool attach_retry(const RequestContext& again);
-
-  // The router has asked to hold these requests back [late-window]. REQUIRES: the ids ascend.
-  void expect_long_replies(ConnId link, std::span<const uint64_t> ids);
 
   // Whether a request of this size has to wait before begin() [work-needs-room].
   [[nodiscard]] bool is_full_for(size_t bytes) const;
@@ -122,7 +119,7 @@ class TransactionLeader {
   [[nodiscard]] bool prepare_to_join(Running& running) const;
   void start_due();
   void start_attempt(Running& running);
-  void send_back(Running& running);
+  void send_back(Running& running, size_t too_long = 0);  // see ReplyReceiver::too_long()
   // On the fiber (leader_execution.cc).
   void identify(Attempt& attempt, Running& member) const;
   void locate_keys(Attempt& attempt, Running& member);

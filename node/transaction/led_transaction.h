@@ -3,6 +3,7 @@
 // Thread-safety: none; plain state. TransactionLeader owns it, and its address does not change.
 #pragma once
 
+#include <algorithm>
 #include <list>
 #include <memory>
 #include <optional>
@@ -38,15 +39,14 @@ struct LedTransaction {
   size_t conflicts = 0;     // how often it has met a locked key, or one that expired
   bool given_up = false;    // by its sender, which has written again since
   bool fails_fast = false;  // see WaitRule::fails_followers
-  bool was_held = false;    // by its router, which therefore expects a long reply [late-window]
   Waiting waiting;          // only TransactionLeader::wait() begins a wait
   Micros begins_at = 0;     // of its next attempt, at the earliest
   Micros tells_at = 0;      // when its sender is told next that it is in flight
 
-  // The bytes that it has in flight during an attempt. The real size of a reply is known too late to limit anything.
+  // The bytes that it has in flight during an attempt, with the reply for which its router has reserved room.
   [[nodiscard]] size_t weight() const {
     constexpr size_t kLongReplyBytes = size_t{256} << 10;
-    return payload.size() + (was_held ? kLongReplyBytes : 0);
+    return payload.size() + (requested.expects_long_reply ? std::min<size_t>(requested.room, kLongReplyBytes) : 0);
   }
 
   // Such a sweep would hold up the clients of its other keys while it waits for one [sweeps-yield].

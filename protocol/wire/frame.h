@@ -104,8 +104,9 @@ enum class FrameType : uint16_t {
   timed_ping = 70,  // node -> node: Ping
   timed_pong = 71,  // the other way: Ping
   // Flow control: protocol/wire/flow_messages.h.
-  hold_requests = 72,  // router -> node: HoldRequests
-  busy = 73,           // node -> the side that connected: Ping
+  abandoned_reads = 72,  // router -> node: AbandonedReads
+  busy = 73,             // node -> the side that connected: Ping
+  spare_room = 95,       // router -> node: SpareRoom
   // For a recovery.
   scripts_change = 78,    // coordinator -> node: ScriptsChange
   kept_scripts = 80,      // coordinator -> node: KeptScripts

@@ -21,6 +21,7 @@
 #include "protocol/wire/backup_news.h"
 #include "protocol/wire/crash_messages.h"
 #include "protocol/wire/eviction_messages.h"
+#include "protocol/wire/flow_messages.h"
 #include "protocol/wire/health_messages.h"
 #include "protocol/wire/load_messages.h"
 #include "protocol/wire/move_messages.h"
@@ -284,13 +285,15 @@ inline constexpr uint16_t kOutcomeQuery = kRequestResent | kRequestAnyMember;
 // With kRequestSpans: an outage has failed an earlier request of the same pipeline, so the transaction leader does not
 // wait for a silent head [pipeline-fails-together].
 inline constexpr uint16_t kFailsFast = kRequestRing;
-// To a node: `client` serves only to let the request pass the waiting ones of other clients [clients-wait-apart].
-inline constexpr uint16_t kPassesOthers = kRequestAddressed;
+// From a router before kGrowthVersion to a node: `client` is to be ignored.
+inline constexpr uint16_t kIgnoresClient = kRequestAddressed;
 // On a plain FLUSHALL, FLUSHDB or SWAPDB: no other slot gets it, so it is misplaced unless this one has all keys.
 inline constexpr uint16_t kOnlySlot = kRequestSingle;
 // From kGrowthVersion on, this bit in the `db` of a Request to a node, or of a Step, stands for CLIENT NO-TOUCH
 // [no-touch].
 inline constexpr uint8_t kNoTouchInDb = 0x80;
+// From kGrowthVersion on, this bit in the `db` of a Request to a node says that it has an InFlow.
+inline constexpr uint8_t kFlowInDb = 0x40;
 
 [[nodiscard]] constexpr uint16_t request_flags(RespVersion resp, bool writes) {
   return static_cast<uint16_t>((resp == RespVersion::resp3 ? kRequestResp3 : 0) | (writes ? kRequestWrite : 0));
@@ -313,17 +316,21 @@ struct Request {
   Slot slot = kNoSlot;
   uint8_t db = 0;
   uint16_t flags = 0;           // of RequestFlag
-  uint32_t attempt = 0;         // counts the attempts for this slot on this link; see [client-order] and docs/wire.md
+  uint32_t attempt = 0;         // counts the attempts for this place; it matters only without a flow [client-order]
   Epoch epoch = 0;              // of the slot as the sender knows it; for the coordinators' leader its term
   uint64_t number = 0;          // numbers the sender's writes to this slot, from 1; 0 for most reads [numbered-reads]
   uint64_t answered_below = 0;  // all writes of the sender to this slot with lower numbers are answered
   uint64_t client = 0;          // a waiter, a client that tracks keys, or the client of a transaction over slots
   uint32_t body_bytes = kRestOfFrame;
   Judgement judged = {};  // only with kRequestJudged; read it by judgement()
+  InFlow flow = {};       // only with has_flow()
 
+  [[nodiscard]] bool has_flow() const { return (db & kFlowInDb) != 0; }
+  [[nodiscard]] uint8_t database() const { return db & (kFlowInDb - 1); }
   [[nodiscard]] Judgement judgement() const { return (flags & kRequestJudged) != 0 ? judged : Judgement(); }
   void fields(auto& a) {
     a(id, slot, db, flags, attempt, epoch, number, answered_below, client, body_bytes);
+    if (has_flow()) a(flow.since, flow.client, flow.room, flow.flags);
     if ((flags & kRequestJudged) != 0) a(judged);
   }
 };
@@ -342,6 +349,9 @@ enum class ReplyStatus : uint8_t {
   misplaced = 6,  // not executed, and no earlier copy was: its keys are not served in this slot [agreed-slot]
   spans = 7,      // the same: it is a script that uses keys of several slots, so it has to come with kRequestSpans
   in_line = 8,    // no answer yet: it is under way, or waits for others at the head, so its sender waits on
+  // Only a request with a flow gets these two. It has had no effect, and the head still serves the other flows.
+  too_long = 9,   // the reply exceeds its room; the body is the length, or an estimate, in decimal [reply-room]
+  deferred = 10,  // it cannot run at the moment, or it follows a request that was sent back
 };
 
 struct Reply {
@@ -399,6 +409,7 @@ struct NodeState {
 struct SlotsRequest {
   static constexpr uint16_t kHasEra = kRequestAddressed;  // a flag that has no other use in this message
   static constexpr uint16_t kHasPage = kRequestWaits;     // the same
+  static constexpr uint16_t kHasRoom = kRequestResent;    // the same, from kGrowthVersion on
   uint64_t id = 0;
   uint8_t db = 0;
   uint16_t flags = 0;
@@ -406,10 +417,12 @@ struct SlotsRequest {
   uint64_t users_revision = 0;  // see Judgement
   uint64_t era = 0;             // KeyMove::era at the sender; a node in another one answers for no slot [walks-repeat]
   uint64_t page = 0;            // a position within the slot; 0 if there are several slots [paged-keys]
+  uint32_t room = kAnyRoom;     // of a joint read, which is declined if its reply is longer [reply-room]
   void fields(auto& a) {
     a(id, db, flags, slots, users_revision);
     if ((flags & kHasEra) != 0) a(era);
     if ((flags & kHasPage) != 0) a(page);
+    if ((flags & kHasRoom) != 0) a(room);
   }
 };
 // The RESP reply for the slots in `answered` follows. The sender of the request asks again for the others.

@@ -7,15 +7,14 @@
 
 namespace chainring::router {
 
-// A request of a slot that is served may be parked behind others, or because its head has had no room for it. A parked
-// slot also waits for the requests that this router has asked its head to hold back.
-bool Patience::is_in_queue(const Outstanding& request, const std::set<Place>& held_in) const {
+// A request of a slot that is served may be parked because its reply has no room, or because its head has had none for
+// it.
+bool Patience::is_in_queue(const Outstanding& request) const {
   if (request.out()) return is_busy(request.lane) || (request.is_write() && is_busy(links_.member_lane(request.tail)));
-  if (!request.waits() || request.deferred || !is_slot(request.place)) return false;
+  if (request.stage != session::Stage::parked || !is_slot(request.place)) return false;
   const std::span<Lane* const> chain = links_.chain(request.place);
   return !chain.empty() && chain.front()->open() && table_.range(request.place).next_epoch == 0 &&
-         (held_in.contains(request.place) ||
-          std::ranges::any_of(chain, [this](const Lane* lane) { return is_busy(lane); }));
+         (request.lacks_room || std::ranges::any_of(chain, [this](const Lane* lane) { return is_busy(lane); }));
 }
 
 void Patience::tick(Micros now) {
@@ -27,25 +26,18 @@ void Patience::tick(Micros now) {
     first = std::min(first, ticket.position);
   };
   bool is_any_busy = false;
-  std::set<Place> held_in;
   for (const Lane* const lane : links_.open_node_lanes()) {
-    for (const uint64_t id : lane->held()) {
-      const InFlight* const item = lane->find(id);
-      if (item == nullptr) continue;
-      note(ticket_of(*item));
-      if (const Outstanding* const request = request_of(*item)) held_in.insert(request->place);
-    }
     if (!is_busy(lane)) continue;
     is_any_busy = true;
     for (const InFlight* const item : lane->in_flight()) {
       if (request_of(*item) == nullptr) note(ticket_of(*item));
     }
   }
-  if (is_any_busy || !first_waiting.empty()) {
+  if (is_any_busy || dispatcher_.any_lacks_room()) {
     // Nodes remember a write only for so long [run-once].
     const Micros oldest = now + timeout - kRequestTimeoutMsMax * kMicrosPerMilli;
     for (const Outstanding& request : dispatcher_.requests()) {
-      if ((!request.is_write() || request.came_at > oldest) && is_in_queue(request, held_in)) note(request.to.ticket);
+      if ((!request.is_write() || request.came_at > oldest) && is_in_queue(request)) note(request.to.ticket);
     }
     const auto waits = [&](session::Ticket ticket) {
       const auto first = first_waiting.find(ticket.client);

@@ -60,6 +60,7 @@ void Fanout::start(Micros now) {
 // Sends one call to each linked head, for its open slots that no call has asked for yet. A head finishes the
 // slots that have begun before it gets others.
 void Fanout::ask(Micros now) {
+  if (names_ && !reserve_room(engine::kKeyPageBytes, now)) return retry_.schedule(now);
   SlotsOfLanes slots_of;
   std::set<const Lane*> paging;
   for (const auto& [slot, page] : pages_) paging.insert(services_.links.lane(slot));
@@ -146,7 +147,8 @@ void Fanout::take_from_slots(std::string_view reply, uint32_t slots) {
 
 void Fanout::take(std::string_view reply, uint32_t weight) {
   const bool fits = merge_.add(reply, weight, services_.random);
-  if (!fits || (open_.none() && !locks_open_)) answer(*offer(merge_.take()));
+  if (!fits || (open_.none() && !locks_open_)) return answer(*offer(merge_.take()));
+  count_parts(merge_.kept_bytes());
 }
 
 void Fanout::abandon_moved_calls() {

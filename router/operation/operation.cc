@@ -29,6 +29,29 @@ Operation::Operation(Services& services, const session::ClientRequest& request, 
   }
 }
 
+Operation::~Operation() {
+  forget_calls();
+  release_memory();
+}
+
+void Operation::release_memory() {
+  count_parts(0);
+  services_.clients.reply_room().release(ticket_.client, grant_);
+}
+
+bool Operation::reserve_room(size_t bytes, Micros now) {
+  session::ReplyRoom& room = services_.clients.reply_room();
+  room.release(ticket_.client, grant_);
+  if (bytes <= session::Window::kLightBytesMax || room.reserve(ticket_, bytes, grant_)) return true;
+  wait_until(now + services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli);
+  return false;
+}
+
+void Operation::count_parts(size_t bytes) {
+  if (bytes != part_bytes_)
+    services_.clients.connections().count_parts(ticket_.client, std::exchange(part_bytes_, bytes), bytes);
+}
+
 void Operation::forget_calls() {
   for (SlotsCall& call : calls_) {
     if (call.lane != nullptr) call.lane->forget(call, true);
@@ -50,6 +73,7 @@ void Operation::answer(std::string_view reply) {
 }
 
 void Operation::reply_to_client(std::string_view reply) {
+  release_memory();
   services_.order.note_reply(ticket_.client, reply);
   services_.clients.complete(ticket_, reply);
   if (wide) services_.clients.release(ticket_.client, session::HoldReason::execution);

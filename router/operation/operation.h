@@ -70,7 +70,7 @@ class Operation : public session::LegOwner {
   enum class Reach : uint8_t { some_places, alone, many_keys, cluster };
   // REQUIRES: an Activity names the request of the client.
   Operation(Services& services, const session::ClientRequest& request, Micros deadline, Reach reach = Reach::cluster);
-  virtual ~Operation() { forget_calls(); }
+  virtual ~Operation();
   Operation(const Operation&) = delete;
   Operation& operator=(const Operation&) = delete;
 
@@ -165,6 +165,11 @@ class Operation : public session::LegOwner {
                  std::optional<uint64_t> page = {});
   [[nodiscard]] std::list<SlotsCall>& calls() { return calls_; }  // those that are not in flight any more included
   void forget_calls();
+  // Reserves room for the replies to the next calls, in the place of the last ones [reply-room]. If it returns false,
+  // the deadline has moved, and the caller tries again later.
+  [[nodiscard]] bool reserve_room(size_t bytes, Micros now);
+  // The parts of the reply that it has gathered take so many bytes. They count like replies that come early.
+  void count_parts(size_t bytes);
 
   Services& services_;
   session::Ticket ticket_;
@@ -178,11 +183,14 @@ class Operation : public session::LegOwner {
 
  private:
   void reply_to_client(std::string_view reply);
+  void release_memory();
 
   std::list<SlotsCall> calls_;  // their addresses stay
   std::string refusal_;         // of a call to which the user has lost the right; the next tick answers with it
   SharedBytes kept_request_;    // one of these two is empty
   RequestDigest digest_;
+  session::ReplyGrant grant_;
+  size_t part_bytes_ = 0;
   uint32_t open_legs_ = 0;
   bool answered_ = false;
 };

@@ -74,6 +74,8 @@ void Scan::continue_walk(Micros now) {
 // Calls the members that serve the slots from the cursor on, up to the first slot that is not served: only the head of
 // the first run, or all heads.
 void Scan::ask_heads(Micros now) {
+  constexpr uint64_t kNameBytes = 32, kNamesMax = 65'536;
+  if (!reserve_room(std::min(scan_->count, kNamesMax) * kNameBytes, now)) return wait_for_head(now);
   SlotsOfLanes slots_of;
   const uint32_t first = Cursor::unpack(cursor_).slot;
   uint32_t slot = first;

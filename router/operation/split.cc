@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "base/shared_bytes.h"
 #include "router/operation/gathering_limit.h"
-#include "session/client/connections.h"
 
 namespace chainring::router {
 namespace {
@@ -47,16 +46,9 @@ void SplitOperation::leg_ended(uint32_t leg, Ending ending, std::string_view rep
   if (merge_.kept_bytes() > session::Window::kLightBytesMax) count_parts(merge_.kept_bytes());
 }
 
-// [oldest-passes]. While one slot is slow, the parts from the others pile up like replies that come early.
-void SplitOperation::count_parts(size_t bytes) {
-  if (bytes != part_bytes_)
-    services_.clients.connections().count_parts(ticket().client, std::exchange(part_bytes_, bytes), bytes);
-}
-
 void SplitOperation::continue_merge(WorkShare share) {
   if (!merge_.merge(share)) return;
   std::string merged = merge_.take();
-  count_parts(0);
   if (merged.capacity() <= kUnsharedBytesMax) return answer(merged);
   answer(*offer(std::move(merged)));  // the client's output shares it
 }

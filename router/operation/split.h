@@ -18,7 +18,6 @@ class SplitOperation : public Operation {
  protected:
   SplitOperation(Services& services, const session::ClientRequest& request, Micros deadline, Reach reach, size_t keys,
                  bool allow_replica_reads);
-  ~SplitOperation() override { count_parts(0); }
 
   void leg_ended(uint32_t leg, Ending ending, std::string_view reply, Micros now) override;
   void time_passed(Micros /*now*/) override { continue_merge(services_.share); }
@@ -30,9 +29,6 @@ class SplitOperation : public Operation {
  private:
   [[nodiscard]] uint16_t flags_of_legs(const protocol::CommandSpec& command, bool allow_replica_reads) const;
   void continue_merge(WorkShare share);
-  void count_parts(size_t bytes);
-
-  size_t part_bytes_ = 0;  // that the client's budget counts
 };
 
 class Split final : public SplitOperation {

@@ -275,7 +275,7 @@ void Links::tick(Micros now, const peer::PeerIdentity& ours) {
   for (const auto& [id, node] : nodes_) {
     if (node->gone) continue;
     node->link.set_keepalive(lease_);
-    if (!node->lane.is_reading() || node->lane.is_behind()) node->link.excuse_silence(now);
+    if (node->lane.is_behind()) node->link.excuse_silence(now);
     if (node->lane.resumes_at() <= now) resume_frames(*node, now);
     node->link.tick(now, ours);
     update_connection(*node, now);

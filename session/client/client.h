@@ -102,6 +102,8 @@ struct Client {
     size_t part_bytes = 0;            // of replies that are not complete yet, such as those to MGET
     Micros over_soft_since = kNever;  // when its unread replies rose above the soft limit
     uint64_t written_bytes = 0;       // to its output, since it connected
+    size_t expected_reply = 0;        // these two are for ReplyRoom
+    size_t reply_room = 0;            // that is reserved for its requests
     // Room keeps the rest.
     size_t promised_bytes = 0;    // beside the counted ones: for its requests in flight, and for reserved input
     size_t reserved_bytes = 0;    // its input may grow to this size, and the request in it may begin

@@ -32,7 +32,7 @@ Client& Connections::add(ConnId conn) {
 
 void Connections::erase(Client& client) {
   current_ = nullptr;
-  note_surprise(client);
+  note_departure(client);
   discount(client);
   pipelines_.note_ended(client.replies.head() + client.replies.pending() - client.completed);
   no_touch_.erase(client.id);
@@ -71,7 +71,7 @@ Awaited Connections::take_awaited(Client& client) {
   ++client.completed;
   pipelines_.note_ended(1);
   client.share.add_reply(bytes);
-  if (client.window.takes_note_of(bytes)) note_long_reply(client, bytes);
+  if (client.window.takes_note_of(bytes + client.memory.expected_reply)) note_long_reply(client, bytes);
 }
 
 [[gnu::always_inline]] inline void Connections::count_output(Client& client, size_t bytes) {
@@ -112,7 +112,10 @@ void Connections::complete_split(Client& client, uint64_t position, const protoc
 
 [[gnu::noinline]] void Connections::note_long_reply(Client& client, size_t bytes) {
   client.window.note_reply(bytes);
-  has_surprise_ |= is_far_ahead(client);
+  // The room that the next one gets ahead covers a long reply after a short one too [reply-room].
+  size_t& expected = client.memory.expected_reply;
+  expected = std::max(bytes / 3 * 4, expected / 4 * 3);
+  if (expected <= Window::kSmallReplyBytesMax) expected = 0;
 }
 
 [[gnu::noinline]] std::string_view Connections::handle_errors(Client& client, uint64_t position,
@@ -287,7 +290,7 @@ void Connections::check_output(Client& client) {
 [[gnu::noinline]] void Connections::hold(Client& client, HoldReason reason) {
   client.holds.add(reason);
   end_delay(client);
-  // While a node holds its requests, the client is read until it sends more, to see if it leaves [abandoned-reads].
+  // While it waits for a link, the client is read until it sends more, to see if it leaves [abandoned-reads].
   if (!std::exchange(client.state.stalled, true) && reason != HoldReason::link)
     env_.transport.set_reading(client.conn, false);
 }
@@ -419,9 +422,7 @@ void Connections::note_reading(Client& client) const {
 size_t Connections::awaited_bytes(const Client& client) {
   const size_t pending = client.replies.pending();
   if (pending == 0 || (pending == 1 && client.holds.has(HoldReason::blocked))) return 0;
-  const Window& window = client.window;
-  const size_t replies = window.reply_bytes() == 0 ? 0 : std::min(pending, window.replies_max()) * window.reply_bytes();
-  return window.request_bytes() + pending * kPendingRequestBytes + replies;
+  return client.window.request_bytes() + pending * kPendingRequestBytes;
 }
 
 void Connections::promise(Client& client, size_t input_bytes) {

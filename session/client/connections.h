@@ -31,7 +31,10 @@ inline constexpr std::string_view kLoadingReply = "-LOADING Redis is loading the
 class Connections {
  public:
   // The memory of a client beside its buffers, its entries in tables included.
-  static constexpr size_t kClientBytes = 1280;
+  static constexpr size_t kClientBytes = 1344;
+  // While a client leaves so many bytes of replies unread, none of its requests are executed, whatever
+  // client-output-buffer-limit allows.
+  static constexpr size_t kOutputBytesSoftMax = size_t{32} * 1024 * 1024;
 
   // Ids of clients are greater than `ids_from`.
   Connections(const Environment& env, LatencyEvents& latency, ClientId ids_from)
@@ -121,11 +124,7 @@ class Connections {
     return pipelines_.empty() ? kNever : pipelines_.next_call(by_id_.size());
   }
 
-  // ---- Requests in flight that should not have been sent
-  // Whether the replies of a client have proved much longer than its window has expected [late-window].
-  [[nodiscard]] static bool is_far_ahead(const Client& client) {
-    return client.replies.pending() > 2 * client.window.replies_max();
-  }
+  // ---- Clients that do not read, or have left
   [[nodiscard]] bool leaves_much_unread(const Client& client) const {
     return env_.transport.unsent(client.conn) > kOutputBytesSoftMax;
   }
@@ -133,10 +132,10 @@ class Connections {
     return client_bytes_ > kOutputBytesSoftMax + by_id_.size() * kClientBytes;
   }
   void note_reading(Client& client) const;  // updates Client::memory.unread_since
-  void note_surprise(const Client& client) { has_surprise_ |= client.replies.pending() > 0; }
-  // Whether a client has got far ahead, has to read first or has left, since forget_surprise().
-  [[nodiscard]] bool has_surprise() const { return has_surprise_; }
-  void forget_surprise() { has_surprise_ = false; }
+  void note_departure(const Client& client) { has_departure_ |= client.replies.pending() > 0; }
+  // Whether a client with unanswered requests has left since forget_departures() [abandoned-reads].
+  [[nodiscard]] bool has_departure() const { return has_departure_; }
+  void forget_departures() { has_departure_ = false; }
 
   // ---- Closing
   // Closes without waiting for replies or output, as soon as no caller works with the client.
@@ -165,7 +164,7 @@ class Connections {
     promised_bytes_ -= std::exchange(client.memory.promised_bytes, 0);
     messages_.discount(client);
   }
-  // Its requests in flight, and the replies that they are expected to get.
+  // Its requests in flight.
   [[nodiscard]] static size_t awaited_bytes(const Client& client);
   void promise(Client& client, size_t input_bytes);  // updates Client::memory.promised_bytes
   [[nodiscard]] size_t bytes_in_flight() const { return client_bytes_ + promised_bytes_; }  // without messages
@@ -193,9 +192,6 @@ class Connections {
   void hold_for_window(Client& client);
   [[nodiscard]] bool queue_pipeline(Client& client, size_t requests);
   void note_long_reply(Client& client, size_t bytes);
-  // While a client leaves so many bytes of replies unread, none of its requests are executed, whatever
-  // client-output-buffer-limit allows.
-  static constexpr size_t kOutputBytesSoftMax = size_t{32} * 1024 * 1024;
 
   struct Dead {
     ClientId id;
@@ -222,7 +218,7 @@ class Connections {
   PipelineQueue pipelines_;
   uint64_t replied_bytes_ = 0;
   uint64_t message_cost_ = 0;
-  bool has_surprise_ = false;
+  bool has_departure_ = false;
   Counters counters_;
   RecentLoad recent_;
   MessageBacklog messages_{env_, *this};

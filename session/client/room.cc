@@ -23,7 +23,7 @@ void Room::follow_settings() {
   const int64_t budget = env_.settings.memory_budget().clients;
   half_ = budget == MemoryBudget::kUnlimited ? SIZE_MAX : static_cast<size_t>(budget) / 2;
   const size_t idle_bytes = is_limited() ? connections_.by_id().size() * Connections::kClientBytes : 0;
-  tight_from_ = line_.empty() && readers_.empty() ? half_ + idle_bytes : 0;
+  tight_from_ = line_.empty() && readers_.empty() && !lacks_room_for_replies() ? half_ + idle_bytes : 0;
 }
 
 size_t Room::share() const { return std::max(half_ / 2 / (connections_.by_id().size() + 1), kShareBytesMin); }
@@ -34,18 +34,27 @@ size_t Room::used() const {
 }
 
 bool Room::must_read_first(const Client& client) const {
-  return used() > half_ && env_.transport.output_memory(client.conn) > share();
+  return used() >= half_ && env_.transport.output_memory(client.conn) > share();
 }
 
-// A node makes its replies at once. A router gets them from its links, which it stops reading in a flood.
-[[gnu::noinline]] bool Room::admits(Client& client, const protocol::CommandSpec& command) {
-  using protocol::Routing;
-  const bool makes_reply =
-      !env_.role.fronts_cluster && command.routing != Routing::session && command.routing != Routing::coordinator;
-  if (!makes_reply || !is_flooded()) return client.memory.reserved_bytes != 0 || take(client, 0);
-  wait(client, 0);
-  return false;
+// Requests may take half of what replies leave of the budget. So none waits until a slow client has read.
+bool Room::has_room_for(size_t bytes) const {
+  return used() - std::min(used(), totals_.replies.unread + totals_.replies.early) / 2 + bytes <= half_;
 }
+
+// What has been added since the last recount() is taken for unread.
+Room::Replies Room::replies() const {
+  const size_t all = used(), early = std::min(totals_.replies.early, all);
+  const uint64_t added = connections_.replied_bytes() - replied_bytes_;
+  return {std::min(totals_.replies.unread + added, all - early), early};
+}
+
+void Room::note_lack_of_room_for_replies() {
+  lacks_room_until_ = env_.now.mono + 2 * kRoomCheckInterval;
+  tight_from_ = 0;
+}
+
+[[gnu::noinline]] bool Room::admits(Client& client) { return client.memory.reserved_bytes != 0 || take(client, 0); }
 
 [[gnu::noinline]] void Room::after_serving(Client& client, bool has_begun_requests) {
   auto& memory = client.memory;
@@ -104,13 +113,12 @@ void Room::refuse(Client& client) {
   return true;
 }
 
-// Returns whether the client may have so many bytes more, and its next reply. Otherwise it waits for them.
+// Returns whether the client may have so many bytes more. Otherwise it waits for them.
 bool Room::take(Client& client, size_t bytes) {
-  const size_t wanted = bytes + client.window.reply_bytes();
-  if (client.memory.exceeds_budget || (line_.empty() && used() + wanted <= half_)) return true;
+  if (client.memory.exceeds_budget || (line_.empty() && has_room_for(bytes) && !must_read_first(client))) return true;
   connections_.account(client);
   connections_.promise(client, env_.transport.input(client.conn).size());
-  if (bytes_of(client) + wanted <= share()) return true;
+  if (bytes_of(client) + bytes <= share()) return true;
   wait(client, bytes);
   return false;
 }
@@ -123,12 +131,6 @@ void Room::wait(Client& client, size_t bytes) {
   must_read_first(client) ? readers_.push_back(client.id) : line_.push_back({client.id, bytes});
   tight_from_ = 0;
   due_at_ = recount_at_;
-}
-
-bool Room::look_for_flood() {
-  const uint64_t added = connections_.replied_bytes() - replied_bytes_;
-  if ((totals_.replies + added) / 2 > half_ && added > half_ / 8) recount();
-  return has_flood();
 }
 
 void Room::recount() {
@@ -145,18 +147,16 @@ void Room::recount() {
     connections_.promise(*client, env_.transport.input(client->conn).size());
     const size_t replies = connections_.output_memory(*client) - client->messages.own_bytes;
     const size_t unsent = std::min(env_.transport.output_memory(client->conn), replies);
-    totals_.replies += replies;
-    totals_.early += replies - unsent;
-    if (senders_.contains(id)) {
-      totals_.of_senders += unsent;
-    } else if (bytes_of(*client) > light) {
-      totals_.draining += replies + Connections::awaited_bytes(*client);
-      if (!env_.settings.memory_budget().is_strict) totals_.exempt = std::max(totals_.exempt, unsent);
+    totals_.replies.unread += unsent;
+    totals_.replies.early += replies - unsent;
+    if (!senders_.contains(id) && bytes_of(*client) > light) {
+      totals_.draining += Connections::awaited_bytes(*client);
+      totals_.exempt = std::max(totals_.exempt, unsent);
     }
     connections_.note_reading(*client);
   }
-  totals_.draining -= totals_.exempt;
-  totals_.replies -= totals_.exempt;
+  if (env_.settings.memory_budget().is_strict) totals_.exempt -= std::min(totals_.exempt, half_);
+  totals_.replies.unread -= totals_.exempt;
 }
 
 bool Room::is_stalled(const Client& client) const {
@@ -187,13 +187,14 @@ void Room::spare_paused_senders(std::vector<Client*>& culprits) const {
 
 // [only-stalled-closed]. The largest clients go first, until the others have room.
 void Room::close_stalled() {
-  if (!has_flood() && line_.empty() && !holds_requests_ && senders_.empty()) return;
-  const bool overflows = totals_.early / 4 > half_ && env_.settings.memory_budget().is_strict;
+  if (!has_flood() && line_.empty() && !lacks_room_for_replies() && senders_.empty()) return;
+  const bool overflows =
+      (totals_.replies.unread + totals_.replies.early) / 4 > half_ && env_.settings.memory_budget().is_strict;
   const size_t light = share();
   std::vector<Client*> culprits;
   for (const auto& [id, client] : connections_.by_id()) {
     if (client->state.dead) continue;
-    const bool cannot_wait = overflows && client->replies.waiting_bytes() > light;
+    const bool cannot_wait = overflows && connections_.output_memory(*client) > light;
     if (!cannot_wait && !is_stalled(*client)) continue;
     if (has_flood() ? client->memory.counted_bytes > 2 * Connections::kClientBytes : bytes_of(*client) > light)
       culprits.push_back(client);
@@ -248,20 +249,20 @@ void Room::call_waiters() {
     return true;
   });
   put_leftovers_last();
-  for (; !line_.empty() && !has_flood(); line_.pop_front()) {
+  for (; !line_.empty(); line_.pop_front()) {
     Client* const client = connections_.find_alive(line_.front().id);
     if (client == nullptr) continue;
     if (senders_.contains(client->id) && must_read_first(*client)) {
       readers_.push_back(client->id);
       continue;
     }
-    const size_t wanted = std::max(line_.front().bytes + client->window.reply_bytes(), kOutputLowWater);
+    const size_t wanted = std::max(line_.front().bytes, kOutputLowWater);
     // The input of the waiting clients may fill the budget. Only running their requests frees it.
     const bool frees_input =
         line_.front().bytes == 0 && !client->transaction.open() && totals_.draining + wanted <= half_ / 4;
     if (frees_input) {
       totals_.draining += wanted;
-    } else if (used() + wanted > half_ && bytes_of(*client) + wanted > share() && !client->memory.exceeds_budget) {
+    } else if (!has_room_for(wanted) && bytes_of(*client) + wanted > share() && !client->memory.exceeds_budget) {
       if (!may_exceed_budget()) return;
       if (Client* const last = connections_.find(exceeding_)) last->memory.exceeds_budget = false;
       exceeding_ = client->id;
@@ -277,8 +278,7 @@ void Room::call_waiters() {
 
 void Room::tick() {
   if (!is_tight()) {
-    totals_.replies = std::min(totals_.replies, half_);
-    totals_.exempt = 0;
+    totals_ = {{std::min(totals_.replies.unread + totals_.replies.early + totals_.exempt, half_)}};
     due_at_ = kNever;
     return;
   }

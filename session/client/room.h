@@ -25,13 +25,12 @@ class Room {
   // While this is false, every request may begin and tick() has nothing to do.
   [[nodiscard]] bool is_tight() const { return connections_.bytes_in_flight() >= tight_from_; }
   // Whether the client may begin this request. Otherwise it is held until there is room. REQUIRES: is_tight().
-  [[nodiscard]] bool admits(Client& client, const protocol::CommandSpec& command);
+  [[nodiscard]] bool admits(Client& client);
   // Whether a client that has just begun all of its input, so many bytes, is too light to be counted.
   [[nodiscard]] static bool is_negligible(const Client& client, size_t input_bytes) {
     const auto& memory = client.memory;
-    return input_bytes <= Window::kSmallReplyBytesMax && client.replies.pending() <= 1 &&
-           (client.window.reply_bytes() | memory.reserved_bytes) == 0 && !memory.exceeds_budget &&
-           memory.unread_since == kNever && !client.transaction.open();
+    return input_bytes <= Window::kSmallReplyBytesMax && client.replies.pending() <= 1 && memory.reserved_bytes == 0 &&
+           !memory.exceeds_budget && memory.unread_since == kNever && !client.transaction.open();
   }
   // Call it when a client has been served. It makes room for the rest of an unfinished request, or holds the client.
   // REQUIRES: is_limited().
@@ -41,19 +40,17 @@ class Room {
   bool discard_refused(Client& client);
   void forget(ClientId client) { refused_.erase(client); }
 
-  // Whether replies fill the whole budget. The role must then make or read no further ones.
-  [[nodiscard]] bool is_flooded() { return is_tight() && look_for_flood(); }
-  [[nodiscard]] bool has_flood() const { return is_tight() && totals_.replies / 2 > half_; }  // as last counted
-  // Whether replies that wait for earlier ones fill half of the budget, or all of it.
-  [[nodiscard]] bool is_out_of_order() const { return is_tight() && totals_.early > half_; }
-  [[nodiscard]] bool is_jammed() { return is_flooded() && totals_.early / 2 > half_; }
-  // Whether replies that clients could read fill half of it. The role says when requests wait for that reason.
-  [[nodiscard]] bool is_half_full() const {
-    return is_tight() && totals_.replies > half_ + totals_.early + totals_.of_senders;
-  }
-  void set_holds_requests(bool holds) { holds_requests_ = holds; }
-  // Whether the client has to read its replies before it gets more.
-  [[nodiscard]] bool must_read_first(const Client& client) const;
+  // ---- For ReplyRoom.
+  struct Replies {
+    size_t unread = 0;  // The longest output counts up to half of a strict budget, and not against another one.
+    size_t early = 0;   // They wait for earlier ones.
+  };
+  [[nodiscard]] Replies replies() const;  // their sum is never too small
+  [[nodiscard]] size_t budget() const { return is_limited() ? 2 * half_ : SIZE_MAX; }
+  [[nodiscard]] size_t share() const;  // what each client may have without waiting for others
+  // A request waits because of the replies of other clients. That is forgotten unless it is said again soon.
+  void note_lack_of_room_for_replies();
+  [[nodiscard]] bool lacks_room_for_replies() const { return env_.now.mono < lacks_room_until_; }
 
   // These clients will read nothing until their turn to send has come [read-ahead].
   void set_senders(std::set<ClientId> senders) { senders_ = std::move(senders); }
@@ -69,17 +66,16 @@ class Room {
     size_t bytes;
   };
   struct Totals {
-    size_t replies = 0;
-    size_t early = 0;       // of the replies, those that wait for earlier ones
-    size_t of_senders = 0;  // and that of senders_
-    size_t exempt = 0;      // the longest output, which counts only against a strict budget
-    size_t draining = 0;    // what heavy clients will free without sending more
+    Replies replies;
+    size_t exempt = 0;    // the part of the longest output that does not count
+    size_t draining = 0;  // the requests in flight of heavy clients
   };
 
-  [[nodiscard]] size_t share() const;
   [[nodiscard]] size_t used() const;
+  [[nodiscard]] bool has_room_for(size_t bytes) const;
+  [[nodiscard]] bool has_flood() const { return (totals_.replies.unread + totals_.replies.early) / 2 > half_; }
+  [[nodiscard]] bool must_read_first(const Client& client) const;
   [[nodiscard]] bool take(Client& client, size_t bytes);
-  [[nodiscard]] bool look_for_flood();
   [[nodiscard]] bool is_stalled(const Client& client) const;
   [[nodiscard]] bool is_stalled_for(const Client& client, Micros length) const;
   [[nodiscard]] bool may_exceed_budget() const;
@@ -106,7 +102,7 @@ class Room {
   Micros recount_at_ = 0;  // at the earliest
   Micros due_at_ = kNever;
   size_t called_since_leftover_ = 0;
-  bool holds_requests_ = false;
+  Micros lacks_room_until_ = 0;
 };
 
 }  // namespace chainring::session

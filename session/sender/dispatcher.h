@@ -1,9 +1,10 @@
 // Sends requests that concern a single place [client-order, run-once, read-fallback]; see docs/design/chains.md.
 // A router sends to all places by it, a node to those of the coordinators' leader. Writes are numbered, so
-// that they run once however often they are sent. Requests leave in the order in which they came and are kept until
-// they are answered. While a place is not served, its requests are parked. At its deadline a request is given up. Reads
-// that any member may answer go to any member of the chain. They have no order with requests of other clients. When
-// such a read comes back unanswered, it goes to another member or waits in the order of the head.
+// that they run once however often they are sent. A request is kept until it is answered, or until its deadline.
+// Those of one client for one place keep their order, and wait for no other client (flow.h). All of them wait while
+// the place is not served (slot_gate.h). Reads that any member may answer go to any member of the chain. When such a
+// read comes back unanswered, it goes to another member or to the head. A request whose reply a node has declined for
+// its length waits for room (room_line.h).
 //
 // A request that may be poison is not retried: two members lapsed under it [short-turns], or it crashed a process
 // [crash-once]. Nor is one to which its user has lost the right [requests-state-revision].
@@ -24,12 +25,15 @@
 #include "base/time.h"
 #include "protocol/wire/joint_read.h"
 #include "protocol/wire/messages.h"
+#include "session/client/reply_room.h"
 #include "session/quarantine/quarantine.h"
+#include "session/sender/flow.h"
 #include "session/sender/lanes.h"
 #include "session/sender/outstanding.h"
 #include "session/sender/pipeline_order.h"
 #include "session/sender/reader.h"
-#include "session/sender/slot_queue.h"
+#include "session/sender/room_line.h"
+#include "session/sender/slot_gate.h"
 
 namespace chainring::session {
 
@@ -96,8 +100,6 @@ class Dispatcher {
     virtual void took_long(const Outstanding& /*request*/) {}
     // Whether all earlier requests of the client have been answered. A wrong "no" is allowed; it costs a search.
     [[nodiscard]] virtual bool is_next(const Recipient&) const { return false; }
-    // Whether the client's recent replies were so long that the head may have no room to remember the next ones.
-    [[nodiscard]] virtual bool gets_long_replies(ClientId /*client*/) const { return false; }
     // "host:port" of the client, for LOCK INFO; empty when it is not known.
     [[nodiscard]] virtual std::string address_of(const Recipient&) const { return {}; }
   };
@@ -118,7 +120,12 @@ class Dispatcher {
   void begin_turn(Micros now) { now_ = now; }
   // Whether somebody sees what scripts call.
   void set_monitored(bool monitored) { more_flags_ = monitored ? protocol::kRequestMonitored : 0; }
-  // These clients have CLIENT NO-TOUCH. Their reads bypass no queue, because only a Request can say that [no-touch].
+  // Requests to nodes then state their room [reply-room]. It is not owned, and outlives the dispatcher.
+  void use(ReplyRoom& room) { room_ = &room; }
+  // Call it when the wire version of the cluster may have changed.
+  void follow_version(Micros now);
+  [[nodiscard]] bool states_room() const { return knows_flows_; }
+  // These clients have CLIENT NO-TOUCH. Their reads bypass no flow, because only a Request can say that [no-touch].
   // The set is not owned, and outlives the dispatcher.
   void follow_no_touch(const NoTouchClients& clients) { no_touch_ = &clients; }
   [[nodiscard]] bool has_no_touch(ClientId client) const {
@@ -136,21 +143,20 @@ class Dispatcher {
     const std::span<Lane* const> chain = lanes_.chain(place);
     return any_member && chain.size() > 1 ? choose_reader(chain, read_locality_, nullptr, random_) : lanes_.lane(place);
   }
-  // Joint reads and local reads bypass the queues of their slots. These two say when they may.
+  // Joint reads and local reads bypass the flows. These two say when they may.
   // While there is a quarantine, every request has to pass the checks of its own slot [crash-once].
   [[nodiscard]] bool allows_bypass() const { return quarantine_.empty() && misplaced_ == 0; }
   // A write with an unknown outcome is settled only by a request in the order of its slot [run-once].
   [[nodiscard]] bool may_bypass(Place slot, ClientId client, bool alone) {
-    const SlotQueue& queue = queues_[slot];
-    if (queue.parked() || queue.has_unknown_outcome()) return false;
-    return alone || (queue.last_of(client, last_requests_) == nullptr && !order_.defers(client, slot));
+    const SlotGate& gate = gates_[slot];
+    if (gate.is_closed() || gate.has_unknown_outcome()) return false;
+    return alone || (gate.last_of(client, last_requests_) == nullptr && !order_.defers(client, slot));
   }
   // Whether the client's latest request for the slot is a write in flight.
   [[nodiscard]] bool ends_with_sent_write(Place slot, ClientId client);
-  [[nodiscard]] bool is_unsharded() const { return is_unsharded_; }  // by the last table
-  void load_queue(Place slot) { load_ahead(&queues_[slot]); }        // into the cache
+  void load_gate(Place slot) { load_ahead(&gates_[slot]); }  // into the cache
   [[nodiscard]] protocol::JointRead::OfSlot knowledge_of(Place slot) {
-    return {slot, queues_[slot].epoch(), queues_[slot].committed_below()};
+    return {slot, gates_[slot].epoch(), gates_[slot].committed_below()};
   }
   void count_local_read(bool at_head) {
     ++reads_.local;
@@ -158,25 +164,26 @@ class Dispatcher {
   }
 
   // When the write of that number came; nullopt once it is answered.
-  [[nodiscard]] std::optional<Micros> came_at(Place place, uint64_t number) { return queues_[place].came_at(number); }
+  [[nodiscard]] std::optional<Micros> came_at(Place place, uint64_t number) { return gates_[place].came_at(number); }
   // No write to the place with a lower number will be sent again.
-  [[nodiscard]] uint64_t answered_below(Place place) { return queues_[place].answered_below(); }
+  [[nodiscard]] uint64_t answered_below(Place place) { return gates_[place].answered_below(); }
 
   void on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body, Micros now);
   // A member has reported that the record of this write is committed. Call it before on_reply().
-  void note_commit(const Outstanding& write) { queues_[write.place].note_commit(write); }
+  void note_commit(const Outstanding& write) { gates_[write.place].note_commit(write); }
   // The head of its place has said that the request is under way: it is given up at `deadline`, and not earlier.
   void wait_on(Outstanding& request, Micros deadline);
-  // The head has said so of this request. If that is a probe, the requests behind it need not wait for its answer.
-  void let_others_pass(Outstanding& probe, Micros now);
   // The same for all requests with these tickets. REQUIRES: they include the later tickets of the same clients.
   void extend(const std::function<bool(Ticket)>& waits, Micros deadline);
-  // Ends the parked reads of clients that have left [abandoned-reads].
-  void drop_unsent_reads(const std::function<bool(ClientId)>& is_gone, Micros now);
-  // Gives the held answers that have become the next ones of their clients [oldest-passes]. Requests that were routed
-  // again may stand in another order than they were sent in. An answer can therefore be held for a later request, which
-  // a node may in turn hold back until the client has that answer.
-  void give_next_answers();
+  // The head has taken the request. If that is a probe, the others need not wait for its answer. Returns whether the
+  // head has said so only for that reason.
+  bool on_admission(const Outstanding& request) {
+    if (!gates_[request.place].note_admission(request)) return false;
+    next_retry_ = 0;
+    return gates_[request.place].names_flows();
+  }
+  // Ends the parked reads of clients that have left [abandoned-reads]. `has_queue`: the read waits for room.
+  void drop_parked_reads(const std::function<bool(ClientId, bool has_queue)>& is_gone);
   // The link of `lane` broke: `request` was in flight on it and will not be answered.
   void on_lost(Outstanding& request, const Lane& lane, Micros now);
   // The link of `lane` broke, and on_lost() was called for what was in flight on it.
@@ -209,20 +216,17 @@ class Dispatcher {
   }
   [[nodiscard]] size_t misplaced() const { return misplaced_; }  // of what is outstanding
 
-  // Gives up requests whose deadline has passed, sends deferred ones, and probes the parked places whose wait is over.
+  // Gives up requests whose deadline has passed, and sends those whose wait is over.
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const {
-    return refused_.empty() && !order_.has_changes()
-               ? std::min(std::min(next_retry_, joint_due_), pool_.next_deadline())
-               : 0;
+    if (!refused_.empty() || order_.has_changes() || flows_.any_due()) return 0;
+    return std::min(std::min(std::min(next_retry_, joint_due_), room_line_.next_tick()), pool_.next_deadline());
   }
 
   [[nodiscard]] const RequestPool& requests() const { return pool_; }
-  [[nodiscard]] bool is_parked(Place place) { return queues_[place].parked(); }
-  // Whether a client needs one of the place's replies next, or a node may keep one of them [oldest-passes].
-  [[nodiscard]] bool is_awaited(Place place);
+  [[nodiscard]] bool any_lacks_room() const { return !room_line_.empty(); }
   [[nodiscard]] size_t parked_bytes() const { return parked_bytes_; }
-  [[nodiscard]] size_t parked_places() const { return queues_.parked(); }
+  [[nodiscard]] size_t parked_places() const { return gates_.parked_places(); }
   // Since the start: requests that were taken back to be sent again, and requests that were given up at their deadline.
   [[nodiscard]] uint64_t retries() const { return retries_; }
   [[nodiscard]] uint64_t timeouts() const { return timeouts_; }
@@ -254,46 +258,61 @@ class Dispatcher {
     return request.is_forbidden || (!quarantine_.empty() && look_up_crash(request));
   }
   [[nodiscard]] bool look_up_crash(Outstanding& request) const;
-  void give_up_refused(SlotQueue& queue);
+  void give_up_refused(SlotGate& gate, const Flow& flow);
+  void schedule_recheck(Micros now);
   [[nodiscard]] bool refuse_at_once(const Submission& submission);
-  void enqueue(Outstanding& request, Micros now);
-  [[nodiscard]] bool follows_read(const Outstanding& request);
-  void release_deferred(Micros now);
-  void release(Outstanding& request, Micros now);
-  void park_deferred(Outstanding& request, Micros now);
-  void send_to_leader(Outstanding& request, protocol::Request header, Lane& lane);
-  void on_refusal(SlotQueue& queue, Outstanding& request, const protocol::Reply& reply, std::string_view body,
-                  Micros now);
   Outstanding& keep(const Submission& submission);
-  void discard(SlotQueue& queue, Outstanding& request);  // the caller then recycles it
-  void send(SlotQueue& queue, Outstanding& request, Lane& lane);
-  void queue_for_head(SlotQueue& queue, Outstanding& request, Micros now);
-  [[nodiscard]] bool try_replica_read(SlotQueue& queue, Outstanding& read);
-  [[nodiscard]] Lane* reader_for(const SlotQueue& queue, Outstanding& read, const Lane* but);
-  void redirect_to_head(SlotQueue& queue, Outstanding& read, Micros now);
-  void take_back(SlotQueue& queue, Outstanding& request);
-  void retry_held_reads(SlotQueue& queue, Outstanding& request, Micros now);
-  [[nodiscard]] bool take_answer(SlotQueue& queue, Outstanding& request, Epoch epoch, std::string_view reply);
-  [[nodiscard]] bool has_earlier_pending(SlotQueue& queue, Outstanding& read) const;
-  [[nodiscard]] SharedBytes release_held(SlotQueue& queue, Outstanding& read);
-  void schedule_recheck(SlotQueue& queue, Micros now);
-  void run_again(SlotQueue& queue, Outstanding& request, Micros now);
-  void send_waiting(SlotQueue& queue, Lane& lane, Micros now);
-  void advance_parked(SlotQueue& queue, Micros now);
-  void follow_chain(SlotQueue& queue, Micros now);
+  void discard(SlotGate& gate, Outstanding& request);  // the caller then recycles it
+
+  // ---- sending
+  void send_or_park(SlotGate& gate, Outstanding& request, Micros now);
+  [[nodiscard]] bool try_send(SlotGate& gate, Outstanding& request, bool to_any_member, bool to_head);
+  [[nodiscard]] bool try_replica_read(SlotGate& gate, Outstanding& read);
+  [[nodiscard]] Lane* reader_for(const SlotGate& gate, Outstanding& read, const Lane* but);
+  [[nodiscard]] bool has_room(Outstanding& request);
+  void release_room(ClientId client, ReplyGrant& grant);
+  void send(SlotGate& gate, Outstanding& request, Lane& lane, Stage stage);
+  void send_to_leader(Outstanding& request, protocol::Request header, Lane& lane);
+
+  // ---- waiting
+  Flow& park(Outstanding& request, Micros now);
+  Flow& park_flow(Outstanding& request, Micros now);
+  Flow& stop(Outstanding& request, Micros now);
+  void unpark(Outstanding& request);
+  void release_deferred(Micros now);
+  SlotGate& end_deferral(Outstanding& request);
+  void advance_flows(Micros now);
+  size_t advance(Flow& flow, Micros now);
+  size_t send_parked(SlotGate& gate, Flow& flow, Micros now);
+  [[nodiscard]] bool is_head_open(const SlotGate& gate, const Flow& flow, Micros now);
+  [[nodiscard]] bool is_due(const RetryTimer& retry, Micros now);
+
+  // ---- coming back
+  void came_back(SlotGate& gate, Outstanding& request);
+  void take_back(SlotGate& gate, Outstanding& request);
+  void on_refusal(SlotGate& gate, Outstanding& request, const protocol::Reply& reply, std::string_view body,
+                  Micros now);
+  void on_bounce(SlotGate& gate, Outstanding& request, const protocol::Reply& reply, Micros now);
+  void wait_for_room(Outstanding& request, std::string_view length, Micros now);
+  void redirect_to_head(SlotGate& gate, Outstanding& read, Micros now);
+  void park_later_reads(SlotGate& gate, Outstanding& read, Micros now);
+  void retry_held_reads(SlotGate& gate, Outstanding& request, Micros now);
+  void run_again(SlotGate& gate, Outstanding& request, Micros now);
+  void follow_chain(Outstanding& request, Micros now);
   template <class Filter>
   void ask_heads_again(Filter may_lack_answer, Micros now);
   [[nodiscard]] bool has_misplaced() const { return misplaced_ > 0 || receiver_.any_has_returned(); }
-  void return_misplaced(SlotQueue& queue);
   void mark_misplaced(Outstanding& request);
-  template <class Take>
-  void give_back(SlotQueue& queue, Outstanding& request, Take&& take);
-  template <class Take>
-  void hand_over(SlotQueue& queue, Outstanding& request, Take&& take, Micros now);
-  void finish(SlotQueue& queue, Outstanding& request, Ending ending, std::string_view reply);
-  void answer_held(SlotQueue& queue, Outstanding* freed);
-  void give_up(Outstanding& request, Micros now);
-  void finish_unanswered(SlotQueue& queue, Outstanding& request);
+  void return_misplaced(SlotGate& gate, Flow& flow);
+  void give_back(SlotGate& gate, Outstanding& request, const std::function<void(Submission&)>& take);
+
+  // ---- ending
+  [[nodiscard]] bool take_answer(SlotGate& gate, Outstanding& request, Epoch epoch, std::string_view reply);
+  [[nodiscard]] SharedBytes release_held(SlotGate& gate, Outstanding& read);
+  void finish(SlotGate& gate, Outstanding& request, Ending ending, std::string_view reply);
+  void answer_held(SlotGate& gate, Outstanding* freed);
+  void give_up(Outstanding& request);
+  void finish_unanswered(SlotGate& gate, Outstanding& request);
 
   Lanes& lanes_;
   Receiver& receiver_;
@@ -304,14 +323,16 @@ class Dispatcher {
   uint64_t revoked_at_ = 0;       // as of the last follow_users()
   size_t read_locality_ = 0;
   bool reads_anywhere_ = true;
-  bool is_unsharded_ = false;
-  bool are_rules_changing_ = false;
+  ReplyRoom* room_ = nullptr;
+  bool knows_flows_ = false;  // all nodes do, and there is a room_
   Micros slow_after_ = kNever;
   uint16_t more_flags_ = 0;  // of each request
   Micros now_ = 0;           // of this turn
-  SlotQueues queues_;
+  SlotGates gates_;
   LastRequests last_requests_;
-  Micros next_retry_ = kNever;  // no later than the first retry that is due among the places that can be probed
+  ParkedFlows flows_;
+  RoomLine room_line_;
+  Micros next_retry_ = kNever;  // when all closed gates and parked flows are visited next
   RequestPool pool_;
   PipelineOrder order_;
   const std::unique_ptr<JointReads> joint_reads_;

@@ -33,14 +33,14 @@ Dispatcher::PoisonCheck Dispatcher::check_poison(Outstanding& request, Micros no
 }
 
 // These requests need not wait until the place is served again. There may be thousands of equal ones.
-void Dispatcher::give_up_refused(SlotQueue& queue) {
+void Dispatcher::give_up_refused(SlotGate& gate, const Flow& flow) {
   std::vector<Outstanding*> poison;
-  for (Outstanding& request : queue.requests()) {
-    if (request.waits() && is_refused(request)) poison.push_back(&request);
+  for (Outstanding* request = flow.first; request != nullptr; request = request->own_next) {
+    if (request->stage == Stage::parked && is_refused(*request)) poison.push_back(request);
   }
   for (Outstanding* const request : poison) {
-    parked_bytes_ -= request->cost();
-    finish_unanswered(queue, *request);
+    unpark(*request);
+    finish_unanswered(gate, *request);
   }
 }
 
@@ -60,10 +60,6 @@ void Dispatcher::follow_users(const Judge& judge, Micros now) {
   on_open(now);
 }
 
-void Dispatcher::schedule_recheck(SlotQueue& queue, Micros now) {
-  RetryTimer& retry = queues_.retry_of(queue);
-  if (now >= retry.due() || retry.due() == kNever) retry.schedule(now);
-  next_retry_ = std::min(next_retry_, retry.due());
-}
+void Dispatcher::schedule_recheck(Micros now) { next_retry_ = std::min(next_retry_, now + RetryTimer::kFirst); }
 
 }  // namespace chainring::session

@@ -187,7 +187,7 @@ void JointReads::send_new(OfClient& client, Micros now) {
 // A write with an unknown outcome is settled only by a request in the order of its slot [run-once].
 std::span<Lane* const> JointReads::readers_of(Place slot) const {
   const std::span<Lane* const> chain = dispatcher_.lanes_.chain(slot);
-  if (chain.empty() || dispatcher_.queues_[slot].has_unknown_outcome()) return {};
+  if (chain.empty() || dispatcher_.gates_[slot].has_unknown_outcome()) return {};
   return dispatcher_.reads_anywhere_ ? chain : chain.first(1);
 }
 
@@ -264,6 +264,12 @@ void JointReads::send(Read& read, Lane& lane, Micros now) {
   header.flags = read.request.flags & ~protocol::kRequestAnyMember;
   if (dispatcher_.reads_anywhere_) header.flags |= protocol::kRequestAnyMember;
   header.users_revision = read.users_revision;
+  if (dispatcher_.knows_flows_) {  // [reply-room]. The legs of a read that is too long get their room one by one.
+    call.grant = ReplyRoom::unreserved(dispatcher_.receiver_.is_next(read.request.to));
+    static_cast<void>(dispatcher_.room_->reserve_ahead(call.ticket, call.grant));
+    header.flags |= protocol::SlotsRequest::kHasRoom;
+    header.room = call.grant.room;
+  }
   const bool is_head = &lane == dispatcher_.lanes_.lane(joint.slots.front().slot);
   ++(is_head ? dispatcher_.reads_.at_heads : dispatcher_.reads_.at_others);
   lane.send(call, protocol::FrameType::slots_request, header, body_);
@@ -331,7 +337,7 @@ void JointReads::settle(ClientId id, Micros now) {
 }
 
 // [lease-check]
-bool JointReads::is_current(const Part& part) const { return part.epoch == dispatcher_.queues_[part.slot].epoch(); }
+bool JointReads::is_current(const Part& part) const { return part.epoch == dispatcher_.gates_[part.slot].epoch(); }
 
 void JointReads::settle_legs(OfClient& client, Read& read, Micros now) {
   const Activity activity(read);
@@ -387,7 +393,7 @@ bool JointReads::answer(const Submission& request, const Part& part, std::string
   return true;
 }
 
-// All open legs of the client for the part's slot go to the queue of that slot, in their order [joint-order].
+// All open legs of the client for the part's slot go to its flow for that slot, in their order [joint-order].
 void JointReads::fall_back(OfClient& client, Part& part, Micros now) {
   Part* first = &part;
   while (first->earlier != nullptr) first = first->earlier;
@@ -430,6 +436,7 @@ void JointReads::return_legs(Micros now) {
 void JointReads::forget(Read& read) {
   for (Call& call : read.calls) {
     if (is_in_flight(call)) call.lane->forget(call, true);
+    dispatcher_.release_room(call.ticket.client, call.grant);
   }
   if (newest_ == &read) newest_ = nullptr;
   kept_bytes_ -= read.cost();

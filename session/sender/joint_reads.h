@@ -2,10 +2,10 @@
 //
 // A read has one *part* for each slot, and makes one *call* to each node. It is either a split command, whose parts are
 // its legs, or a *snapshot*, which is a transaction that only reads. Reads leave at the next tick(), and those of one
-// client end in their order. Nothing is retried here. A leg without an answer *falls back* to the queue of its slot,
+// client end in their order. Nothing is retried here. A leg without an answer *falls back* to its flow,
 // and a snapshot falls back to a transaction.
 //
-// Invariant [joint-order]: while a client has a leg for a slot here, it has no request in the queue of that slot.
+// Invariant [joint-order]: while a client has a leg for a slot here, its flow for that slot is empty.
 //
 // Limits: kKeptBytesMax, and those of protocol/wire/joint_read.h.
 // Thread-safety: none. Ownership: the Dispatcher owns it.
@@ -28,6 +28,7 @@ class JointReads {
   struct Call : InFlight {
     Call() : InFlight(Kind::joint_read) {}
     Ticket ticket;
+    ReplyGrant grant;
     Micros sent_at = 0;
     MemberId lost_at = kNoMember;  // the member that received it and gave no answer
     std::string reply;
@@ -37,7 +38,7 @@ class JointReads {
   explicit JointReads(Dispatcher& dispatcher) : dispatcher_(dispatcher) {}
 
   // Takes a request that is marked with Dispatcher::kJointLeg, and returns true. For any other request it makes way in
-  // the queue of its place, and returns false. REQUIRES: the legs of a command come in a row.
+  // its flow, and returns false. REQUIRES: the legs of a command come in a row.
   [[nodiscard]] bool take_leg(const Submission& request, Micros now);
   // Takes a transaction that only reads keys of these slots, which ascend. Returns false if it cannot, or if there are
   // no slots. The client's earlier snapshots have then fallen back. REQUIRES: request.alone or has_snapshots().

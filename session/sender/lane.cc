@@ -20,9 +20,7 @@ std::vector<InFlight*> Lane::close() {
   first_id_ += window_.size();
   window_.clear();
   conn_ = kNoConn;
-  is_reading_ = true;
   resumes_at_ = kNever;
-  held_.clear();
   busy_at_ = 0;
   batch_.end(nullptr, 0);
   pieces_ = {};
@@ -56,7 +54,7 @@ std::span<InFlight* const> Lane::next_answered(uint64_t id) {
 uint64_t Lane::add_in_flight(InFlight& item) {
   ASSERT(open() && item.lane == nullptr, "what is sent is not out, and has a lane to go");
   item.lane = this;
-  item.id = first_id_ + window_.size();
+  item.id = next_id();
   window_.push_back(&item);
   if (unanswered_++ == 0) active_since_check_ = true;
   return item.id;
@@ -84,8 +82,6 @@ std::vector<uint64_t> Lane::forgotten() const {
 }
 
 bool Lane::check_silence(Micros now) {
-  if (!is_reading_) note_busy(now);
-  if (unanswered_ <= held_.size()) active_since_check_ = true;
   note_time(now);
   if (now < next_silence_check()) return false;
   inactive_since_ = now;

@@ -90,20 +90,13 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   }
   [[nodiscard]] Micros busy_at() const { return busy_at_; }
   [[nodiscard]] bool was_busy(Micros now) const { return busy_at_ != 0 && now - busy_at_ < 4 * kSilentAfter; }
-  // This end may be the reason why no replies come. It can stop reading, or ask the node to hold requests by their ids.
-  void set_reading(bool reading) {
-    if (std::exchange(is_reading_, reading) != reading) transport_.set_reading(conn_, reading && !is_behind());
-  }
   // Frames that have arrived wait until this time, and nothing more is read [fan-out-yields]. kNever ends that.
   void set_resumes_at(Micros at) {
     resumes_at_ = at;
-    transport_.set_reading(conn_, is_reading_ && !is_behind());
+    transport_.set_reading(conn_, !is_behind());
   }
-  [[nodiscard]] Micros resumes_at() const { return is_reading_ ? resumes_at_ : kNever; }
+  [[nodiscard]] Micros resumes_at() const { return resumes_at_; }
   [[nodiscard]] bool is_behind() const { return resumes_at_ != kNever; }
-  [[nodiscard]] bool is_reading() const { return is_reading_; }
-  void set_held(std::vector<uint64_t> ids) { held_ = std::move(ids); }
-  [[nodiscard]] const std::vector<uint64_t>& held() const { return held_; }
 
   // Sends a frame that has no reply, and may pass frames in pieces. It is lost if the connection is dead.
   void post(protocol::FrameType type, const auto& message, std::string_view tail = {}) {
@@ -126,6 +119,9 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   // The items with higher ids than `after`, in the order in which they were sent.
   [[nodiscard]] std::vector<InFlight*> in_flight(uint64_t after = 0) const;
   [[nodiscard]] std::vector<uint64_t> forgotten() const;  // the ids of those that are still owed, ascending
+
+  [[nodiscard]] uint64_t next_id() const { return first_id_ + window_.size(); }
+  [[nodiscard]] uint64_t answered_below() const { return first_id_; }  // an id
 
   // Answers that the other end owes, those to forgotten requests included. This is its load, as far as this router can
   // tell.
@@ -183,8 +179,6 @@ class Lane : public boost::intrusive::list_base_hook<boost::intrusive::link_mode
   Micros inactive_since_ = 0;        // the turn of its last answer, or of a request after it owed nothing
   bool active_since_check_ = false;  // one of these two has happened since the last check_silence()
   bool silent_ = false;
-  bool is_reading_ = true;
-  std::vector<uint64_t> held_;
   Micros busy_at_ = 0;
   Micros resumes_at_ = kNever;
 };

@@ -34,6 +34,7 @@ struct LocalRead {
   size_t bytes = 0;               // of the request
   // If it is set, it gets the long strings, and the reply is only an outline. Not owned. REQUIRES: it is empty.
   protocol::LentStrings* lent = nullptr;
+  size_t room = SIZE_MAX;  // a longer reply is declined [reply-room]
 };
 
 class LocalNode {

@@ -15,12 +15,14 @@
 #include "base/shared_bytes.h"
 #include "base/time.h"
 #include "protocol/wire/messages.h"
+#include "session/client/reply_grant.h"
 #include "session/clients.h"
 #include "session/quarantine/request_digest.h"
 
 namespace chainring::session {
 
 class Lane;
+struct Flow;
 struct Pipeline;
 
 // The base of what a role makes of several requests, its *legs*.
@@ -72,42 +74,53 @@ struct InFlight {
   Lane* lane = nullptr;  // nullptr while it is not in flight
 };
 
+// Where a request is.
+enum class Stage : uint8_t {
+  in_hand,         // the Dispatcher is moving it from one of the other stages to another
+  deferred,        // it waits for writes to other places, and is in no flow yet; see PipelineOrder
+  parked,          // it waits in its flow
+  at_head,         // it is in flight in the order of the head
+  at_member,       // it is in flight as a read that any member may answer
+  answered_early,  // it is a read whose answer is held for earlier requests of its flow
+};
+
 // One request to one place, kept with its bytes until it is answered or given up.
 struct Outstanding : InFlight {
   Outstanding() : InFlight(Kind::request) {}
 
-  ListHook queue_hook;     // in the list of its place, in order of arrival, or among the deferred requests
-  ListHook deadline_hook;  // in the list of all requests, by deadline
-  // The neighbours among its client's requests in the list of its place.
-  Outstanding* own_previous = nullptr;
+  ListHook queue_hook;                  // in the list of its gate, or among the deferred requests
+  ListHook deadline_hook;               // in the list of all requests, by deadline
+  Outstanding* own_previous = nullptr;  // the neighbours in its flow
   Outstanding* own_next = nullptr;
+  Flow* flow = nullptr;  // while that is parked
   Place place = 0;
-  Place key_group = 0;  // whose replies are expected to be alike: its place, or without sharding a hash of its key
   uint8_t db = 0;
   bool no_touch = false;
-  uint16_t flags = 0;         // of protocol::RequestFlag
+  uint16_t flags = 0;  // of protocol::RequestFlag
+  Stage stage = Stage::in_hand;
+  Rank rank = Rank::none;
   bool may_have_run = false;  // it was in flight, and neither an answer nor a bounce will tell whether it ran
   bool misplaced = false;     // it must not run here; see Dispatcher::Return
   bool alone = false;         // when it came, its client had no earlier unanswered request for this place
-  bool replica_read = false;  // in flight as a read for any member: it is not part of the head's order
-  bool held = false;          // a read whose answer is in `answer` and waits for earlier requests of its client
   bool holds = false;         // a held read waits for this request, or did
-  bool deferred = false;      // see PipelineOrder, as for the next two
-  bool builds = false;
-  Rank rank = Rank::none;
+  bool builds = false;        // see PipelineOrder
   bool was_sent = false;
-  bool passes_others = false;     // when it was sent last [clients-wait-apart]
-  bool is_indexed = false;        // see LastRequests
-  uint16_t unknown_outcomes = 0;  // unknown outcomes in its place when it was sent last, see SlotQueue
-  uint32_t attempt = 0;           // the attempt under which it was sent last [client-order]
-  uint64_t number = 0;            // the number of a write [run-once]
+  bool is_indexed = false;  // see LastRequests
+  bool lacks_room = false;  // see RoomLine
+  ReplyGrant grant;
+  // As of when it was sent last; see SlotGate and protocol::InFlow.
+  bool is_probe = false;
+  uint16_t unknown_outcomes = 0;
+  uint32_t attempt = 0;
+  uint64_t since = 0;
+  uint64_t number = 0;  // the number of a write [run-once]
   Micros came_at = 0;
   Micros sent_at = 0;  // the last time
   Micros deadline = 0;
   uint64_t client = 0;  // see protocol::Request
   Recipient to;
   SharedBytes bytes;
-  SharedBytes answer;
+  SharedBytes answer;  // that is held
   // The member that answers it if it is a write [tail-answers]: the tail of the chain whose head it was sent to, or
   // that head.
   MemberId tail = kNoMember;
@@ -128,16 +141,9 @@ struct Outstanding : InFlight {
   [[nodiscard]] bool was_lost() const { return lost_at[0] != kNoMember; }
 
   [[nodiscard]] bool out() const { return lane != nullptr; }
-  // Neither in flight, nor answered, nor just taken from a broken link.
-  [[nodiscard]] bool waits() const { return !out() && !replica_read && !held; }
   // A read with a number is sent and retried as a write [numbered-reads].
   [[nodiscard]] bool is_write() const { return number != 0 || (flags & protocol::kRequestWrite) != 0; }
   [[nodiscard]] bool may_have_written() const { return is_write() && may_have_run; }
-  // A head may hold a blocking command until that of an earlier waiter arrives, which may be parked [waiter-turn].
-  // A transaction over several slots waits at its leader, outside the order of its slot [clients-wait-apart].
-  [[nodiscard]] bool may_wait_long() const {
-    return (flags & (protocol::kRequestSpans | protocol::kRequestWaits)) != 0;
-  }
   [[nodiscard]] bool is_numbered_read() const { return number != 0 && (flags & protocol::kRequestWrite) == 0; }
   [[nodiscard]] bool may_be_replica_read() const { return (flags & protocol::kRequestAnyMember) != 0 && number == 0; }
   [[nodiscard]] RawRequest raw() const { return {bytes, (flags & protocol::kRequestTransaction) != 0}; }

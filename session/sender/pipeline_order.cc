@@ -91,15 +91,15 @@ void find_free(Pipeline& pipeline, std::vector<Outstanding*>& free) {
 }  // namespace
 
 // A request that may have to wait is deferred. take_free() decides that exactly, once for all requests of a turn.
-void PipelineOrder::add_to_pipeline(Outstanding& request, std::string_view key, bool follows_read) {
+void PipelineOrder::add_to_pipeline(Outstanding& request, std::string_view key) {
   Pipeline* const found = find(request.to.ticket.client);
   const bool is_behind = found != nullptr && !found->deferred.empty() && found->deferred_at.contains(request.place);
-  if (request.rank == Rank::none && !is_behind && !follows_read) return;
+  if (request.rank == Rank::none && !is_behind) return;
   Pipeline& pipeline = found != nullptr ? *found : begin_pipeline(request.to.ticket.client);
   request.pipeline = &pipeline;
   request.builds = false;
   ++pipeline.requests;
-  bool may_wait = is_behind || follows_read;
+  bool may_wait = is_behind;
   for (size_t rank = 0; rank < awaited_ranks(request); ++rank)
     may_wait = may_wait || may_wait_for(pipeline, rank, request);
   if (may_wait) defer(pipeline, request, key);
@@ -110,7 +110,7 @@ void PipelineOrder::add_to_pipeline(Outstanding& request, std::string_view key, 
   request.tag_hash = key.empty() ? 0 : protocol::key_hash(protocol::hash_tag(key));
   if (request.rank < Rank::release && !is_publishing(request.rank) && pipeline.deferred_at.contains(request.place))
     join_signals_on_its_tag(pipeline, request);
-  request.deferred = true;
+  request.stage = Stage::deferred;
   insert_in_order(pipeline.deferred, request);
   ++pipeline.deferred_at[request.place];
   ++deferred_;
@@ -118,9 +118,9 @@ void PipelineOrder::add_to_pipeline(Outstanding& request, std::string_view key, 
 }
 
 void PipelineOrder::end_deferral(Outstanding& request) {
-  ASSERT(request.deferred, "a deferral ends once");
+  ASSERT(request.stage == Stage::deferred, "a deferral ends once");
   Pipeline& pipeline = *request.pipeline;
-  request.deferred = false;
+  request.stage = Stage::in_hand;
   pipeline.deferred.erase(pipeline.deferred.iterator_to(request));
   if (--pipeline.deferred_at[request.place] == 0) pipeline.deferred_at.erase(request.place);
   if (pipeline.deferred.empty()) pipeline.deferred_at.rehash(0);

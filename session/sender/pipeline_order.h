@@ -1,7 +1,6 @@
-// Which requests of a client wait for its earlier writes to other places [signals-wait], or for its earlier
-// reads [clients-wait-apart].
+// Which requests of a client wait for its earlier writes to other places [signals-wait].
 //
-// A request that has to wait is *deferred*. It is not in the queue of its place yet, so other clients pass it. The
+// A request that has to wait is *deferred*. It is not in its flow yet. The
 // later requests of its own client for that place are deferred too [client-order]. The order outlasts the client's
 // connection.
 //
@@ -34,15 +33,13 @@ struct Pipeline {
 
 class PipelineOrder {
  public:
-  // Sets `request.deferred`. `key` is the first key of the request, or empty. With `follows_read`, the request
-  // is deferred in any case.
-  void add(Outstanding& request, std::string_view key, bool follows_read = false) {
-    if (request.rank != Rank::none || deferred_ != 0 || follows_read) add_to_pipeline(request, key, follows_read);
+  // It may set the stage to `deferred`. `key` is the first key of the request, or empty.
+  void add(Outstanding& request, std::string_view key) {
+    if (request.rank != Rank::none || deferred_ != 0) add_to_pipeline(request, key);
   }
   // The request was answered, or has failed. REQUIRES: it is not deferred.
   void remove(Outstanding& request) {
-    if (request.pipeline != nullptr) return remove_from_pipeline(request);
-    if (Pipeline* const pipeline = deferring(request.to.ticket.client, request.place)) note_change(*pipeline);
+    if (request.pipeline != nullptr) remove_from_pipeline(request);
   }
   void end_deferral(Outstanding& request);
   [[nodiscard]] bool defers(ClientId client, Place place) { return deferring(client, place) != nullptr; }
@@ -53,12 +50,11 @@ class PipelineOrder {
   }
 
   [[nodiscard]] bool has_changes() const { return !changed_.empty(); }
-  // The deferred requests that wait for no write now, in their order. The caller ends their deferral, or gets them
-  // again when another request of their client and place is removed.
+  // The deferred requests that wait for no write now, in their order. The caller ends their deferral.
   [[nodiscard]] std::vector<Outstanding*> take_free();
 
  private:
-  void add_to_pipeline(Outstanding& request, std::string_view key, bool follows_read);
+  void add_to_pipeline(Outstanding& request, std::string_view key);
   void remove_from_pipeline(Outstanding& request);
   [[nodiscard]] Pipeline* find(ClientId client);
   Pipeline& begin_pipeline(ClientId client);

@@ -103,8 +103,10 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::WriteReply>(payload);
     case try_again:
       return check_message<protocol::TryAgain>(payload);
-    case hold_requests:
-      return check_message<protocol::HoldRequests>(payload);
+    case abandoned_reads:
+      return check_message<protocol::AbandonedReads>(payload);
+    case spare_room:
+      return check_message<protocol::SpareRoom>(payload);
     case stop_waiting:
       return check_message<protocol::StopWaiting>(payload);
     case piece:

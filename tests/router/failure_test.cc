@@ -60,7 +60,7 @@ TEST_CASE("Router: a command that comes before the first table stays whole witho
   CHECK_THAT(arrived[0].transaction, Catch::Contains(test::key_in(1)) && Catch::Contains(test::key_in(3)));
 }
 
-TEST_CASE("Router: a bounce parks the slot, the first request is sent again alone, the others follow its answer",
+TEST_CASE("Router: a bounce closes the gate, the first request is sent again alone, the others follow its answer",
           "[only-a-pause]") {
   Served served;
   Rig& rig = served.rig;
@@ -75,13 +75,14 @@ TEST_CASE("Router: a bounce parks the slot, the first request is sent again alon
   rig.bounce(1, first[2].header.id);
   const auto probe = rig.requests(1);
   REQUIRE(values_of(probe) == std::vector<std::string>{"a"});
-  CHECK(probe[0].header.number == first[0].header.number);
+  CHECK(probe[0].header.number == 4);  // None of the first three has run.
+  CHECK(probe[0].header.answered_below == 4);
   CHECK(probe[0].header.attempt == first[0].header.attempt + 1);
   rig.reply(1, probe[0].header.id, "+a\r\n");
   const auto rest = rig.requests(1);
   REQUIRE(values_of(rest) == std::vector<std::string>{"b", "c", "d"});
   for (size_t i = 0; i < rest.size(); ++i) {
-    CHECK(rest[i].header.number == i + 2);
+    CHECK(rest[i].header.number == i + 5);
     CHECK(rest[i].header.attempt == probe[0].header.attempt);
   }
   for (const Arrived& one : rest) rig.reply(1, one.header.id, concat('+', one.args.back(), "\r\n"));
@@ -97,7 +98,6 @@ TEST_CASE("Router: each bounce begins an attempt of its own and a longer wait, u
   for (uint32_t attempt = 0; attempt < 6; ++attempt) {
     REQUIRE(arrived.size() == 1);
     CHECK(arrived[0].header.attempt == attempt);
-    CHECK(arrived[0].header.number == 1);
     rig.bounce(1, arrived[0].header.id);
     const Micros begun = rig.now();
     do {
@@ -198,8 +198,6 @@ TEST_CASE("Router: a write waits for its client's read of the slot, and for nobo
   REQUIRE(before.size() == 1);
   CHECK(before[0].args[1] == kOther);
   rig.reply(1, 1, "$-1\r\n", 1);
-  CHECK(rig.requests(1).empty());  // the place is drained first, so that nothing is overtaken
-  rig.reply(1, 2, "+OK\r\n", 1);
   const auto after = rig.requests(1);
   REQUIRE(after.size() == 2);
   CHECK(after[0].args[2] == "a");
@@ -219,7 +217,7 @@ TEST_CASE("Router: a link that breaks is dialled again, and its requests sent ag
   rig.advance(100);
   const auto arrived = rig.requests(1);
   REQUIRE(arrived.size() == 1);
-  CHECK(arrived[0].header.number == 1);
+  CHECK(arrived[0].header.number == first[0].header.number);
   CHECK(own_flags(arrived[0].header) == (protocol::kRequestWrite | protocol::kRequestResent));  // it may have run
   rig.reply(1, arrived[0].header.id, ":1\r\n");
   CHECK(rig.read(served.client) == ":1\r\n");

@@ -58,7 +58,7 @@ TEST_CASE("Router: database and protocol of the client go with its requests") {
   rig.request(client, {"GET", kLow});
   const auto arrived = rig.requests(1);
   REQUIRE(arrived.size() == 1);
-  CHECK(arrived[0].header.db == 7);
+  CHECK(arrived[0].header.database() == 7);
   CHECK(own_flags(arrived[0].header) == protocol::kRequestResp3);
 }
 

@@ -34,7 +34,7 @@ struct RoutingLocks {
     REQUIRE(arrived.size() == 1);
     last = arrived[0];
     if (last.transaction.empty()) return {line_of(last.args)};
-    const auto transaction = protocol::parse_transaction(last.transaction, last.header.db);
+    const auto transaction = protocol::parse_transaction(last.transaction, last.header.database());
     REQUIRE(transaction.ok());
     Lines lines;
     for (const auto& command : transaction->commands) {

@@ -60,10 +60,39 @@ TEST_CASE_METHOD(OneSlotRig, "Router without sharding: a write that waits for a 
   const test::Arrived first = only_request();
   send(connect(), "SET b 1\r\n");
   const test::Arrived other = only_request();
-  CHECK((other.header.flags & protocol::kPassesOthers) != 0);
-  CHECK(other.header.client != first.header.client);
+  CHECK(other.header.flow.client != first.header.flow.client);
   reply(1, first.header.id, "$-1\r\n");
-  CHECK(only_request().header.client == first.header.client);
+  CHECK(only_request().header.flow.client == first.header.flow.client);
+}
+
+TEST_CASE_METHOD(OneSlotRig, "Router without sharding: a request that comes back stops only its own client",
+                 "[clients-wait-apart]") {
+  send(client, "SET a 1\r\nSET a 2\r\n");
+  const std::vector<test::Arrived> own = requests(1);
+  CHECK(own.at(1).header.flow.since == own.at(0).header.id);
+  reply(1, own[0].header.id, {}, 1, protocol::ReplyStatus::deferred);
+  send(connect(), "SET b 1\r\n");
+  CHECK(only_request().args[1] == "b");
+  advance(100);
+  CHECK(requests(1).empty());
+  reply(1, own[1].header.id, {}, 1, protocol::ReplyStatus::deferred);
+  const test::Arrived again = only_request();
+  CHECK(again.args[2] == "1");
+  CHECK(again.header.flow.since == 0);
+}
+
+TEST_CASE_METHOD(OneSlotRig, "Router without sharding: after a bounce, no client waits for the replies to another",
+                 "[clients-wait-apart]") {
+  send(connect(), "SET slow 1\r\n");
+  only_request();
+  send(connect(), "SET a 1\r\n");
+  bounce(1, only_request().header.id, 1);
+  send(client, "SET b 1\r\n");
+  advance(10);
+  const test::Arrived probe = only_request();
+  CHECK(probe.header.flow.flags == protocol::InFlow::kProbe);
+  reply(1, probe.header.id, {}, 1, protocol::ReplyStatus::in_line);
+  CHECK(only_request().args[1] == "b");
 }
 
 TEST_CASE_METHOD(OneSlotRig, "Router without sharding: reads get no numbers after a long reply", "[numbered-reads]") {
@@ -82,7 +111,7 @@ TEST_CASE_METHOD(OneSlotRig, "Router without sharding: nothing passes a write th
   advance(3000);
   REQUIRE(read(client) == test::kUnknown);
   send(connect(), "GET b\r\n");
-  CHECK((only_request().header.flags & protocol::kPassesOthers) == 0);
+  CHECK(only_request().header.flow.flags == protocol::InFlow::kBehindAll);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
-// Pipelined clients against nodes that stop, hand over, hold replies, fall silent and lose their links, all at random
-// from one seed: every write takes effect once, in its client's order, and its client learns what became of it; no read
-// sees less than what its client has written and read before it, nor anything of what its client writes behind it
+// Pipelined clients against nodes that stop, hand over, hold or decline replies, fall silent and lose their links, all
+// at random from one seed. The nodes run one request at a time, and let clients pass each other unless they are of the
+// previous release. Every write takes effect once, in its client's order, and its client learns what became of it; no
+// read sees less than what its client has written and read before it, nor anything of what its client writes behind it
 // [client-order, run-once].
 #include <algorithm>
 #include <array>
@@ -26,6 +27,7 @@ using test::key_in;
 using test::Rig;
 
 constexpr MemberId kNodes = 3;
+constexpr uint32_t kLongBytes = 300'000;
 constexpr std::array<Slot, 4> kSlots = {0, 1, 8000, 16000};
 
 // What the cluster as a whole holds of one slot, and who may act on it.
@@ -41,7 +43,7 @@ struct HeldReply {
   uint64_t id;
   Slot slot;
   Epoch epoch;
-  uint32_t attempt;
+  protocol::Request request;
   bool write;
   std::string body;
   bool any_member = false;  // a read that stands in no order with others'
@@ -53,12 +55,26 @@ struct NodeLink {
   std::deque<Arrived> arrived = {};
   std::vector<HeldReply> held = {};
   std::map<Slot, uint32_t> bounced = {};
+  std::map<std::pair<Slot, uint32_t>, uint64_t> sent_back = {};  // the last id, by flow
+
+  void stop(const protocol::Request& request) {
+    if (!request.has_flow()) bounced[request.slot] = std::max(bounced[request.slot], request.attempt);
+    uint64_t& last = sent_back[{request.slot, request.flow.client}];
+    last = std::max(last, request.id);
+  }
+  [[nodiscard]] bool is_stopped(const protocol::Request& request) {
+    if (!request.has_flow()) return bounced.contains(request.slot) && request.attempt <= bounced[request.slot];
+    return request.flow.since != 0 && request.flow.since <= sent_back[{request.slot, request.flow.client}];
+  }
 };
 
 class World {
  public:
   World(uint64_t seed, Millis timeout)
-      : random_(seed), rig_({.seed = seed, .settings = {{Setting::request_timeout_ms, concat(timeout)}}}) {
+      : random_(seed),
+        rig_({.seed = seed,
+              .settings = {{Setting::request_timeout_ms, concat(timeout)}},
+              .cluster_version = seed % 4 == 0 ? WireVersion{kGrowthVersion - 1} : kWireVersion}) {
     for (const Slot slot : kSlots) truth_[slot];
     publish();
     for (int i = 0; i < 3; ++i) clients_.push_back({rig_.connect(), {}, {}});
@@ -105,6 +121,7 @@ class World {
   size_t acknowledged = 0;
   size_t read_elsewhere = 0;  // and not in the head's order
   size_t referred = 0;
+  size_t declined = 0;
 
  private:
   struct Sent {
@@ -159,8 +176,14 @@ class World {
       if (member == still_) continue;
       NodeLink& link = link_of(member);
       for (uint64_t i = 0, count = random_.below(6); i < count && !link.arrived.empty(); ++i) {
-        const Arrived request = std::move(link.arrived.front());
-        link.arrived.pop_front();
+        const protocol::Request any = link.arrived[random_.below(link.arrived.size())].header;
+        const auto next = std::ranges::find_if(link.arrived, [&](const Arrived& one) {
+          const bool is_of_flow = one.header.slot == any.slot && one.header.flow.client == any.flow.client;
+          return is_of_flow || !any.has_flow();
+        });
+        if ((next->header.flow.flags & protocol::InFlow::kBehindAll) != 0 && next != link.arrived.begin()) continue;
+        const Arrived request = std::move(*next);
+        link.arrived.erase(next);
         serve(member, link, request);
       }
     }
@@ -169,14 +192,16 @@ class World {
   void serve(MemberId member, NodeLink& link, const Arrived& request) {
     SlotTruth& truth = truth_.at(request.header.slot);
     if ((request.header.flags & protocol::kRequestAnyMember) != 0) return read_anywhere(member, link, request, truth);
-    const auto bounced = link.bounced.find(request.header.slot);
-    const bool behind = bounced != link.bounced.end() && request.header.attempt <= bounced->second;
-    if (truth.head != member || request.header.epoch > truth.epoch || behind) {
-      link.bounced[request.header.slot] = std::max(behind ? bounced->second : 0, request.header.attempt);
-      return rig_.bounce(member, request.header.id, truth.epoch);
-    }
-    HeldReply held{request.header.id,      request.header.slot,        truth.epoch,
-                   request.header.attempt, request.header.number != 0, {}};
+    if (truth.head != member || request.header.epoch > truth.epoch ||
+        (!request.header.has_flow() && link.is_stopped(request.header)))
+      return send_back(member, request, ReplyStatus::bounced);
+    if (request.header.has_flow() && (link.is_stopped(request.header) || random_.percent(3)))
+      return send_back(member, request, ReplyStatus::deferred);
+    if ((request.header.flow.flags & protocol::InFlow::kProbe) != 0)
+      rig_.reply(member, request.header.id, {}, truth.epoch, ReplyStatus::in_line);
+    if (!truth.answers.contains(request.header.number) && is_too_long(request))
+      return send_back(member, request, ReplyStatus::too_long);
+    HeldReply held{request.header.id, request.header.slot, truth.epoch, request.header, request.header.number != 0, {}};
     if (!held.write) {
       held.body = concat(":", truth.log.size(), "\r\n");
     } else if (const auto known = truth.answers.find(request.header.number); known != truth.answers.end()) {
@@ -193,15 +218,25 @@ class World {
     link.held.push_back(std::move(held));
   }
 
+  bool is_too_long(const Arrived& request) { return request.header.flow.room < kLongBytes && random_.percent(10); }
+
+  void send_back(MemberId member, const Arrived& request, ReplyStatus status) {
+    links_[member].stop(request.header);
+    declined += status == ReplyStatus::too_long ? 1 : 0;
+    rig_.reply(member, request.header.id, status == ReplyStatus::too_long ? concat(kLongBytes) : "",
+               truth_.at(request.header.slot).epoch, status);
+  }
+
   // All members are in every chain, and know of each write that is executed: it counts as committed then.
   void read_anywhere(MemberId member, NodeLink& link, const Arrived& request, const SlotTruth& truth) {
     if (truth.head == kNoMember || request.header.epoch > truth.epoch || random_.percent(10)) {
       ++referred;
       return rig_.reply(member, request.header.id, {}, truth.epoch, ReplyStatus::ask_head);
     }
+    if (is_too_long(request)) return send_back(member, request, ReplyStatus::too_long);
     ++read_elsewhere;
-    link.held.push_back(
-        {request.header.id, request.header.slot, truth.epoch, 0, false, concat(":", truth.log.size(), "\r\n"), true});
+    link.held.push_back({request.header.id, request.header.slot, truth.epoch, request.header, false,
+                         concat(":", truth.log.size(), "\r\n"), true});
   }
 
   // In any order across slots, and in the order of execution within one; but for reads, at times: of another key, which
@@ -234,8 +269,7 @@ class World {
     }
     const bool lost = truth.head != member && (held.epoch + held.slot) % 2 == 0;  // the same for all of that time
     if (lost) {
-      uint32_t& bounced = links_[member].bounced[held.slot];
-      bounced = std::max(bounced, held.attempt);
+      links_[member].stop(held.request);
       return rig_.reply(member, held.id, {}, held.epoch, ReplyStatus::unsettled);
     }
     const bool late = truth.head != member || random_.percent(20);  // it had left before the epoch changed
@@ -342,17 +376,20 @@ TEST_CASE("Router: with patience, every write of every client takes effect once 
   size_t acknowledged = 0;
   size_t read_elsewhere = 0;
   size_t referred = 0;
+  size_t declined = 0;
   rc::prop("any faults", [&](uint64_t seed) {
     run_worlds(seed, 60'000, [&](const World& world) {
       RC_ASSERT(world.unknown + world.not_run == 0u);
       acknowledged += world.acknowledged;
       read_elsewhere += world.read_elsewhere;
       referred += world.referred;
+      declined += world.declined;
     });
   });
   CHECK(acknowledged > 1000);
   CHECK(read_elsewhere > 1000);
   CHECK(referred > 100);
+  CHECK(declined > 100);
 }
 
 TEST_CASE("Router: without patience, what is called not executed never was, and nothing takes effect twice") {

@@ -201,9 +201,7 @@ void Rig::take_request(std::string_view& items, Arrived& arrived) {
   const bool whole = protocol::take_item(items, arrived.header, body);
   ASSERT(whole, "a batch has whole requests");
   ByteReader reader(body);
-  // To a node, the same flag is protocol::kPassesOthers, and the header names the client instead.
-  const bool passes_others = arrived.header.slot != protocol::kNoSlot;
-  if ((arrived.header.flags & protocol::kRequestAddressed) != 0 && !passes_others) reader(arrived.address);
+  if ((arrived.header.flags & protocol::kRequestAddressed) != 0) reader(arrived.address);
   if ((arrived.header.flags & protocol::kRequestTransaction) != 0) {
     arrived.transaction = reader.rest();
   } else {
@@ -236,12 +234,14 @@ void Rig::take_frames(Peer& peer) {
       } else {
         reader(arrived.joint);
       }
-    } else if (frame.type == protocol::FrameType::hold_requests) {
-      protocol::HoldRequests wishes;
-      reader(wishes);
-      held.insert(wishes.held.begin(), wishes.held.end());
-      for (const uint64_t id : wishes.released) held.erase(id);
-      abandoned.insert(wishes.abandoned.begin(), wishes.abandoned.end());
+    } else if (frame.type == protocol::FrameType::abandoned_reads) {
+      protocol::AbandonedReads said;
+      reader(said);
+      abandoned.insert(said.ids.begin(), said.ids.end());
+    } else if (frame.type == protocol::FrameType::spare_room) {
+      protocol::SpareRoom said;
+      reader(said);
+      spare_rooms[static_cast<MemberId>(peer.port - kNodePort)] += said.bytes;
     } else if (frame.type == protocol::FrameType::stop_waiting) {
       protocol::StopWaiting said;
       reader(said);

@@ -108,8 +108,9 @@ class Rig {
   [[nodiscard]] std::vector<Arrived> requests(MemberId member);
   [[nodiscard]] size_t request_frames(MemberId member) const { return find(member)->request_frames; }  // ever
   [[nodiscard]] std::vector<ArrivedCall> calls(MemberId member);
-  bool declines_joint_reads = true;    // at once; otherwise they are among the calls
-  std::set<uint64_t> held, abandoned;  // by protocol::HoldRequests, at any member
+  bool declines_joint_reads = true;          // at once; otherwise they are among the calls
+  std::set<uint64_t> abandoned;              // by protocol::AbandonedReads, at any member
+  std::map<MemberId, uint64_t> spare_rooms;  // the sum of all that each has got
   // Each cut number on the present link, with the number of request frames that came before it.
   using Cuts = std::vector<std::pair<protocol::Cut, size_t>>;
   [[nodiscard]] const Cuts& cuts(MemberId member) const { return find(member)->cuts; }

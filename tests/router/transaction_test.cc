@@ -23,7 +23,7 @@ constexpr uint16_t kWriting = protocol::kRequestTransaction | protocol::kRequest
 
 // Names of the queued commands and their keys.
 std::vector<std::string> commands_of(const Arrived& arrived) {
-  const auto transaction = protocol::parse_transaction(arrived.transaction, arrived.header.db);
+  const auto transaction = protocol::parse_transaction(arrived.transaction, arrived.header.database());
   REQUIRE(transaction.ok());
   std::vector<std::string> commands;
   for (const auto& command : transaction->commands) commands.push_back(concat(command.args[0], ' ', command.args[1]));

@@ -109,6 +109,11 @@ endforeach()
 add_test(NAME "cluster simulation: switches in overload"
   COMMAND cluster_sim --seed 10 --greedy --switches --router-inside)
 chainring_test_needs("cluster simulation: switches in overload" TARGETS cluster_sim CLOCKLESS)
+# Sharding is switched on and off beside large writes, transactions and reads.
+foreach(SEED 770364034 770364138 770364139)
+  add_test(NAME "cluster simulation: switches in overload ${SEED}" COMMAND cluster_sim --seed ${SEED} --greedy --switches)
+  chainring_test_needs("cluster simulation: switches in overload ${SEED}" TARGETS cluster_sim CLOCKLESS)
+endforeach()
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power --from-disk)
 set_tests_properties("cluster simulation: power" PROPERTIES COST 30)
 chainring_test_needs("cluster simulation: power" TARGETS cluster_sim CLOCKLESS)

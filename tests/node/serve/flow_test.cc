@@ -1,4 +1,4 @@
-// Requests that wait at a node until their replies have room, or until their router releases them.
+// Requests that wait at a node until their replies have room.
 #include "tests/node/scene.h"
 #include "tests/node/transaction/part.h"
 
@@ -13,7 +13,7 @@ struct FlowScene : Scene {
     ask(link, 1, {"SET", "page", std::string(300'000, 'x')}, 1);
     REQUIRE(answered() == Ids{1});
   }
-  void wish(const protocol::HoldRequests& wishes) { send(link, protocol::FrameType::hold_requests, wishes); }
+  void abandon(const Ids& ids) { send(link, protocol::FrameType::abandoned_reads, protocol::AbandonedReads{ids}); }
   // Reads the link until nothing comes any more.
   Ids answered() {
     Ids ids;
@@ -36,43 +36,13 @@ struct FlowScene : Scene {
   Ids skipped;
 };
 
-TEST_CASE_METHOD(FlowScene, "HeldRequests: other reads pass held ones, which run when released", "[late-window]") {
-  for (uint64_t id = 2; id <= 7; ++id) ask_any(link, id, {"GET", "page"});
-  wish({{2, 3, 4, 5, 6}, {}, {}});  // the first has run already
-  CHECK(answered() == Ids{2, 7});
-  wish({{}, {3, 4}, {}});
-  CHECK(answered() == Ids{3, 4});
-  wish({{}, {}, {2, 5, 6}});
-  CHECK(answered() == Ids{5, 6});
-  CHECK(skipped == Ids{5, 6});
-}
-
-TEST_CASE_METHOD(FlowScene, "HeldRequests: a released request is held again, unless a later one needs it",
-                 "[late-window][client-order]") {
-  ask_any(link, 2, {"GET", "page"});
-  ask_any(link, 3, {"GET", "page"});
-  ask(link, 4, {"APPEND", "a", "1"}, 1);
-  ask(link, 5, {"APPEND", "a", "2"}, 2);
-  ask(link, 6, {"APPEND", "a", "3"}, 3);
-  wish({{3, 4, 5, 6}, {}, {}});
-  CHECK(answered() == Ids{2});
-  wish({{}, {3, 4, 5, 6}, {}});
-  wish({{4, 6}, {}, {}});
-  CHECK(answered() == Ids{3, 4, 5});
-  wish({{}, {6}, {}});
-  CHECK(answered() == Ids{6});
-}
-
-TEST_CASE_METHOD(FlowScene, "HeldRequests: writes keep their order and are never skipped", "[client-order]") {
-  ask_any(link, 2, {"GET", "page"});
-  ask(link, 3, {"APPEND", "a", "1"}, 1);
-  ask(link, 4, {"APPEND", "b", "1"}, 1);
-  ask(link, 5, {"APPEND", "a", "2"}, 2);
-  wish({{3, 4}, {}, {}});
-  CHECK(answered() == Ids{2, 3, 5});
-  wish({{}, {}, {4}});
-  CHECK(answered() == Ids{4});
-  CHECK(skipped.empty());
+TEST_CASE_METHOD(FlowScene, "AcceptedLinks: abandoned reads in the input are skipped, and writes never",
+                 "[abandoned-reads]") {
+  for (uint64_t id = 2; id <= 5; ++id) ask_any(link, id, {"GET", "page"});
+  ask(link, 6, {"APPEND", "a", "1"}, 1);
+  abandon({2, 4, 5, 6});  // the first has run already
+  CHECK(answered() == Ids{2, 3, 4, 5, 6});
+  CHECK(skipped == Ids{4, 5});
 }
 
 TEST_CASE_METHOD(FlowScene, "RequestScheduler: parked reads run only while their replies have room",
@@ -83,10 +53,8 @@ TEST_CASE_METHOD(FlowScene, "RequestScheduler: parked reads run only while their
   settle();
   CHECK(net.unsent(link) > 300'000);
   CHECK(net.unsent(link) < 600'000);
-  wish({{15, 19, 20}, {}, {10, 11}});
-  CHECK(answered().size() == 17);
-  wish({{}, {19, 20}, {}});
-  CHECK(answered() == Ids{19, 20});
+  abandon({10, 11});
+  CHECK(answered().size() == 19);
   CHECK(skipped == Ids{10, 11});
 }
 
@@ -160,6 +128,25 @@ struct BudgetScene : Scene {
 
   const ConnId conn = client();
 };
+
+TEST_CASE_METHOD(BudgetScene, "DirectClients: long replies wait while unread ones fill the budget, and short ones pass",
+                 "[reply-room]") {
+  const ConnId small = client();
+  REQUIRE(say(small, "SETRANGE page 99999 x") == ":100000\r\n");
+  std::vector<ConnId> readers(40);
+  const std::string_view command = GENERATE("GET page\r\n", "GETEX page EX 99\r\n");
+  for (ConnId& reader : readers) net.receive(reader = client(), command);
+  settle();
+  size_t received = 0;
+  for (const ConnId reader : readers) received += net.unsent(reader);
+  CHECK(std::cmp_less(received, with_budget().memory_budget().clients));
+  CHECK(say(small, "INCR small") == ":1\r\n");
+  received = 0;
+  for (size_t round = 0; round < readers.size(); ++round, pass(20'000)) {
+    for (const ConnId reader : readers) received += net.take_output(reader).size();
+  }
+  CHECK(received == readers.size() * 100'011);
+}
 
 TEST_CASE_METHOD(BudgetScene, "LongExecutions: a reply that outgrows the budget is rolled back", "[reply-fits]") {
   run(concat("MULTI\r\nINCR {v}n", often("\r\nGET v")));

@@ -29,67 +29,12 @@ struct OneSlotServer : Scene {
     protocol::append_request(bytes, words);
     write_bytes(bytes, flags, of_client);
   }
-  // A transaction holds these keys, and no others.
-  void lock_keys(const Words& keys) {
-    std::vector<TransactionLocks::Recorded> locks;
-    for (const std::string_view key : keys) locks.push_back({{1, 9, 1}, {engine::hash_key(key, kHashSeed)}});
-    const_cast<Store&>(node.store()).locks().set_recorded(protocol::kUnshardedSlot, std::move(locks));
-    settle();
-  }
 
   ConnId link = kNoConn;
   uint64_t writes = 0;
 };
 
 }  // namespace
-
-TEST_CASE("Node without sharding: other clients pass one that waits for a key", "[clients-wait-apart]") {
-  OneSlotServer head;
-  head.lock_keys({"a"});
-  head.write({"INCR", "a"}, protocol::kPassesOthers, 7);
-  head.write({"INCR", "b"}, protocol::kPassesOthers, 7);
-  head.write({"INCR", "a"}, protocol::kPassesOthers, 8);
-  head.write({"INCR", "b"}, protocol::kPassesOthers, 9);
-  head.write({"INCR", "b"});  // it may be of any client
-  head.write({"INCR", "b"}, protocol::kPassesOthers, 9);
-  CHECK(head.replies(head.link) == Said{"4 0 1 :1\r\n"});
-  head.lock_keys({});
-  CHECK(head.replies(head.link) ==
-        Said{"1 0 1 :1\r\n", "2 0 1 :2\r\n", "3 0 1 :2\r\n", "5 0 1 :3\r\n", "6 0 1 :4\r\n"});
-}
-
-TEST_CASE("Node without sharding: a queued request passes one that begins to wait for a receipt",
-          "[clients-wait-apart]") {
-  OneSlotServer head;
-  head.write({"SET", "page", std::string(900'000, 'x')});
-  head.lock_keys({"a"});
-  head.write({"INCR", "a"});  // It may be of any client, so nobody passes it.
-  for (int i = 0; i < 6; ++i) head.write({"GETEX", "page", "PERSIST"}, protocol::kPassesOthers, 7);
-  head.write({"SET", "b", "1"}, protocol::kPassesOthers, 9);
-  head.lock_keys({});
-  std::string ids;
-  for (int i = 0; i < 8; ++i, head.pass(10 * kMicrosPerMilli)) {  // Each long reply fills the link.
-    for (const std::string& reply : head.replies(head.link)) ids += reply.front();
-  }
-  CHECK(ids == "12345679");
-}
-
-TEST_CASE("Node without sharding: a request takes along only the held ones of its client", "[clients-wait-apart]") {
-  OneSlotServer head;
-  const bool are_parked = GENERATE(false, true);
-  const auto hold = [&] { head.send(head.link, FrameType::hold_requests, protocol::HoldRequests{{2, 3}, {}, {}}); };
-  are_parked ? head.lock_keys({"a"}) : static_cast<void>(hold());
-  for (const uint64_t client : {6u, 7u, 8u, 9u, 7u}) head.write({"INCR", "a"}, protocol::kPassesOthers, client);
-  if (are_parked) {
-    hold();
-    head.lock_keys({});
-  }
-  std::string ids;
-  for (const std::string& reply : head.replies(head.link)) ids += reply.front();
-  CHECK(ids == (are_parked ? "1245" : "1425"));
-  head.write({"INCR", "a"});  // it may be of any client
-  CHECK(head.replies(head.link) == Said{"3 0 1 :5\r\n", "6 0 1 :6\r\n"});
-}
 
 TEST_CASE("Node without sharding: a flush of the only slot is misplaced under other rules", "[one-redis]") {
   OneSlotServer head;

@@ -98,12 +98,12 @@ TEST_CASE("RequestScheduler: what is parked has a limit, beside which a larger r
           "[memory-backpressure]") {
   Locked node;
   node.record("a", {1});
-  const ConnId large = node.send_set(RequestScheduler::kParkedBytesMax + 1);
-  const ConnId first = node.send_set(RequestScheduler::kParkedBytesMax / 2);
-  CHECK(node.output(node.send_set(RequestScheduler::kParkedBytesMax / 2)).starts_with("-TRYAGAIN "));
+  const ConnId large = node.send_set(ParkedRequests::kBytesMax + 1);
+  const ConnId first = node.send_set(ParkedRequests::kBytesMax / 2);
+  CHECK(node.output(node.send_set(ParkedRequests::kBytesMax / 2)).starts_with("-TRYAGAIN "));
   CHECK(node.output(first).empty());
   node.scene.net.disconnect(first);
-  const ConnId next = node.send_set(RequestScheduler::kParkedBytesMax / 2);
+  const ConnId next = node.send_set(ParkedRequests::kBytesMax / 2);
   node.record("a", {});
   CHECK(node.output(large) == "+OK\r\n");
   CHECK(node.output(next) == "+OK\r\n");

@@ -12,7 +12,8 @@ namespace chainring::node::test {
 namespace {
 
 // Sends a script that increments a key of its own and then the key "shared". It names that key only if `declares`.
-void send_contender(Scene& scene, ConnId router, uint64_t number, std::string_view home, bool declares) {
+void send_contender(Scene& scene, ConnId router, uint64_t number, std::string_view home, bool declares,
+                    std::optional<uint32_t> room = {}) {
   const std::string own = concat("own:", number);
   protocol::Request request;
   request.id = request.number = number;
@@ -20,6 +21,8 @@ void send_contender(Scene& scene, ConnId router, uint64_t number, std::string_vi
   request.slot = home.empty() ? static_cast<Slot>(number) : protocol::slot_of(home);
   request.flags = protocol::kRequestWrite | protocol::kRequestTransaction | protocol::kRequestSpans |
                   protocol::kRequestSingle | protocol::kRequestHeadAnswers;
+  if (room) request.db = protocol::kFlowInDb;
+  request.flow = {.client = static_cast<uint32_t>(number), .room = room.value_or(0)};
   const std::string_view script = "redis.call('incr', KEYS[1]) return redis.call('incr', 'shared')";
   scene.send(router, FrameType::request, request,
              work({declares ? Words{"EVAL", script, "2", own, "shared"} : Words{"EVAL", script, "1", own}}));
@@ -66,15 +69,13 @@ TEST_CASE("TransactionLeader: scripts that wait for a key which they have not na
   CHECK(part.scene.node.store().locks().looks() <= 10 * kScripts);
 }
 
-TEST_CASE("TransactionLeader: only a few transactions with long replies are in flight at once", "[late-window]") {
+TEST_CASE("TransactionLeader: only a few transactions with long replies are in flight at once", "[reply-room]") {
   Part part;
   REQUIRE(part.scene.say(part.client, "CONFIG SET maxmemory 32mb") == "+OK\r\n");
   REQUIRE(part.step(1, {"INCR", "shared"}) == ":1\r\n");
   const ConnId router = part.scene.router();
   const std::vector<uint64_t> ids = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10};
-  part.scene.send(router, FrameType::hold_requests, protocol::HoldRequests{ids, {}, {}});
-  for (const uint64_t number : ids) send_contender(part.scene, router, number, "", true);
-  part.scene.send(router, FrameType::hold_requests, protocol::HoldRequests{{}, ids, {}});
+  for (const uint64_t number : ids) send_contender(part.scene, router, number, "", true, 1'000'000);
   part.scene.settle();
   CHECK(part.scene.node.store().locks().waiting() == 4);
   part.end(1, "shared", false);

@@ -51,7 +51,8 @@ void for_each_message(Visit visit, [[maybe_unused]] WireVersion version = kWireV
   visit("WriteReply", FrameType::write_reply, WriteReply{});
   visit("TryAgain", FrameType::try_again, TryAgain{});
   visit("StopWaiting", FrameType::stop_waiting, StopWaiting{});
-  visit("HoldRequests", FrameType::hold_requests, HoldRequests{});
+  visit("HoldRequests", FrameType::abandoned_reads, AbandonedReads{});  // released records have this name
+  if (version >= kGrowthVersion) visit("SpareRoom", FrameType::spare_room, SpareRoom{});
   visit("Piece", FrameType::piece, Piece{});
   visit("MemoryState", FrameType::node_state, NodeState{});  // released records have this name
   visit("MemoryLevel", FrameType::memory_level, MemoryLevel{});

@@ -70,7 +70,7 @@ TEST_CASE_METHOD(StrayingRig, "Router: a split command stays after a script that
   const auto sent = requests(1);
   REQUIRE(sent.size() == 2);
   reply(1, sent[0].header.id, {}, 1, protocol::ReplyStatus::spans);
-  bounce(1, sent[1].header.id);
+  reply(1, sent[1].header.id, {}, 1, protocol::ReplyStatus::deferred);
   run_as_transaction();
   CHECK(only_request().args == std::vector{name, key});
 }

@@ -237,17 +237,17 @@ TEST_CASE("Router: after a bounce, only its own client waits for a transaction i
   for (const size_t index : {1U, 2U}) rig.reply(1, sent[index].header.id, {}, 1, ReplyStatus::bounced);
   rig.advance(20);
   const auto probes = rig.requests(1);
-  REQUIRE(told(probes) == std::vector{concat(kTogether, " 3 a")});
+  REQUIRE(told(probes) == std::vector{concat(kTogether, " 4 a")});
   rig.reply(1, probes[0].header.id, "+OK\r\n");
   rig.request(served.client, {"SET", kRuledKey, "b"});
   rig.advance(5);
   const auto later = rig.requests(1);
-  REQUIRE(told(later) == std::vector{concat(kTogether, " 4 b")});
+  REQUIRE(told(later) == std::vector{concat(kTogether, " 5 b")});
   rig.reply(1, later[0].header.id, "+OK\r\n");
   rig.reply(1, sent[0].header.id, {}, 1, ReplyStatus::bounced);
   const auto again = rig.requests(1);
   REQUIRE(again.size() == 2);
-  for (const size_t index : {0U, 1U}) CHECK(again[index].header.number == sent[index].header.number);
+  for (const size_t index : {0U, 1U}) CHECK(again[index].transaction == sent[index].transaction);
 }
 
 TEST_CASE("Router: a request whose keys have parted does not wait for the transactions of its former slot",

@@ -226,12 +226,11 @@ TEST_CASE_METHOD(RoomRig, "Room: a client is closed only if it stalls while othe
   const std::string set = request({"SET", "k", std::string(3'000'000, 'v')});
   const ConnId first = connect();
   std::string_view rest = set;
-  const bool finishes = GENERATE(true, false);
-  for (int i = 0; i < 2; ++i, pass(kMicrosPerMilli)) feed(first, rest, finishes ? SIZE_MAX : 500'000);
+  for (int i = 0; i < 2; ++i, pass(kMicrosPerMilli)) feed(first, rest, 500'000);
   pass(10 * kMicrosPerSecond);
   REQUIRE(open(first));
 
-  const auto go_on = [&] { finishes ? static_cast<void>(transport.take_output(first, 1000)) : feed(first, rest, 1); };
+  const auto go_on = [&] { feed(first, rest, 1); };
   go_on();
   const ConnId second = connect();
   std::string_view other = set;
@@ -243,6 +242,16 @@ TEST_CASE_METHOD(RoomRig, "Room: a client is closed only if it stalls while othe
   CHECK_FALSE(open(first));
   feed(second, other);
   CHECK(transport.take_output(second).size() > 3'000'000);
+}
+
+TEST_CASE_METHOD(RoomRig, "Room: no long request waits until another client has read its replies", "[reply-room]") {
+  const std::string set = request({"SET", "k", std::string(3'000'000, 'v')});
+  const std::array conns = {connect(), connect()};
+  for (const ConnId conn : conns) {
+    std::string_view rest = set;
+    for (int i = 0; i < 2; ++i, pass(kMicrosPerMilli)) feed(conn, rest);
+  }
+  for (const ConnId conn : conns) CHECK(transport.take_output(conn).size() > 3'000'000);
 }
 
 TEST_CASE_METHOD(RoomRig, "Room: a stalled client with NO-EVICT stays if closing others makes room",
@@ -322,20 +331,6 @@ TEST_CASE("Clients: a long ECHO or PING returns its argument", "[short-turns]") 
   Rig rig;
   const std::string text(kCopiedBytesMax + 1, '$');
   for (const char* name : {"ECHO", "PING"}) CHECK((rig.send(rig.connect(), request({name, text})) == bulk(text)));
-}
-
-TEST_CASE_METHOD(RoomRig, "Room: no reply is made while unread ones fill the budget", "[work-needs-room]") {
-  backend.answer = [](const ClientRequest&) { return bulk(std::string(1'000'000, 'v')); };
-  std::vector<ConnId> readers(20);
-  for (ConnId& reader : readers) reader = connect();
-  for (const ConnId reader : readers) transport.receive(reader, request("GET k"));
-  turn();
-  CHECK(backend.seen.size() == 5);
-  CHECK(ask(connect(), "PING") == "+PONG\r\n");
-  for (int round = 0; round < 20; ++round, pass(kMicrosPerMilli)) {
-    for (const ConnId reader : readers) transport.take_output(reader);
-  }
-  CHECK(backend.seen.size() == readers.size());
 }
 
 }  // namespace
