@@ -45,8 +45,10 @@ void Deliveries::send(Incarnation process, Slot slot, Sequence through) {
 
 void Deliveries::note_sent(const protocol::Delivery& delivery, std::string_view text) {
   const Sequence record = delivery.head.id.sequence;
-  if (delivery.slot != last_sent_.slot || record != last_sent_.record || text.size() > last_sent_.bytes)
-    last_sent_ = {delivery.slot, record, text.size(), protocol::key_hash(delivery.channel)};
+  if (delivery.slot != last_sent_.slot || record != last_sent_.record) last_sent_ = {delivery.slot, record};
+  if (text.size() < last_sent_.longest_bytes) return;
+  last_sent_.longest_bytes = text.size();
+  last_sent_.channel = protocol::key_hash(delivery.channel);
 }
 
 void Deliveries::send_headed(Incarnation process) {
@@ -89,7 +91,10 @@ void Deliveries::committed(Slot slot, Sequence record, const Destination& to, st
   const Micros now = view_.now.mono;
   if (is_known && changes.empty() && line.processes.empty() && paced_until(channel) <= now)
     return to.receiver->release(slot, to, reply);
-  hold(std::move(line), {first, record, end_of_wait(), to, SharedBytes(reply), std::move(changes), now, now, channel});
+  const Micros until = end_of_wait();
+  const bool is_short = last_sent_.longest_bytes <= kShortTextBytesMax;
+  hold(std::move(line), {first, record, until, to, SharedBytes(reply), std::move(changes), now,
+                         is_short ? std::min(until, now + protocol::kPaceInterval) : until, now, channel});
 }
 
 void Deliveries::hold(Line line, HeldReply held) {
@@ -98,12 +103,13 @@ void Deliveries::hold(Line line, HeldReply held) {
   has_changed_ = true;
 }
 
-// The publisher's own router is not awaited, because the reply follows the message on their link.
+// The publisher's own router is not awaited, because the reply follows the message on their link. But
+// while that router paces a burst, its confirmation may name this channel too.
 std::vector<Incarnation> Deliveries::awaited(Slot slot, Sequence first, Sequence record, const Destination& to) const {
   std::vector<Incarnation> processes = mailboxes_.processes();
   std::erase_if(processes, [&](Incarnation id) {
     const Listeners::Process& process = listeners_.process(id, view_.now.mono);
-    if (process.is_linked() && process.link == to.link && !process.is_congested) return true;
+    if (process.is_linked() && process.link == to.link && !process.is_congested && !paced_.contains(id)) return true;
     const Sequence overdue = mailboxes_.overdue_in(id, slot, record);
     return !mailboxes_.awaits(id, slot, first, record) || (overdue != 0 && overdue <= store_.chains().committed(slot));
   });
@@ -145,14 +151,14 @@ Micros Deliveries::paced_until(std::optional<uint64_t> channel) const {
 
 // [bursts-paced]. A paced reply moves to the line of its channel, so that it holds up no other one.
 bool Deliveries::release_unless_paced(const Line& line, HeldReply& held) {
-  const Micros until = std::min({paced_until(held.channel), held.held_at + protocol::kPaceInterval, held.until});
+  const Micros until = std::min(paced_until(held.channel), held.paced_until);
   if (view_.now.mono >= until || held_bytes_ > kHeldBytesMax) {
     held.to.receiver->release(line.slot, held.to, held.reply);
     return true;
   }
   replies_due_ = std::min(replies_due_, until);
   if (line.paced_channel) return false;
-  const Line paced{.slot = line.slot, .paced_channel = held.channel};
+  const Line paced{.slot = line.slot, .paced_channel = held.channel, .paced_for = held.paced_until - held.held_at};
   hold(paced, std::move(held));
   return true;
 }

@@ -23,6 +23,8 @@ class Deliveries final : public MessageCarrier {
   // A reply waits so long for a process, or for a quarter of request-timeout-ms if that is less.
   static constexpr Micros kReplyWaitMax = 500 * kMicrosPerMilli;
   static constexpr size_t kHeldBytesMax = size_t{16} << 20;  // beyond this, the wait of all replies is over
+  // A reply whose messages are not longer is paced for one protocol::kPaceInterval at most [bursts-paced].
+  static constexpr size_t kShortTextBytesMax = 512;
   // The mailboxes may take an eighth of maxmemory, within these bounds.
   static constexpr size_t kKeptBytesMin = size_t{8} << 20;
   static constexpr size_t kKeptBytesMax = size_t{64} << 20;
@@ -45,7 +47,9 @@ class Deliveries final : public MessageCarrier {
   [[nodiscard]] std::vector<protocol::Addressee> addressees(protocol::ChannelKind kind,
                                                             std::string_view channel) override;
   [[nodiscard]] std::vector<protocol::Addressee> addressees(const Listeners::Audience& audience) const;
-  [[nodiscard]] bool expects_messages(Slot slot) const override { return !large_changes(slot).empty(); }
+  [[nodiscard]] bool expects_messages(Slot slot) const override {
+    return !large_changes(slot).empty() || !own_.paced().empty();
+  }
   void committed(Slot slot, Sequence record, const Destination& to, std::string_view reply) override;
 
   void on_new_link(Incarnation process);  // after Listeners::update()
@@ -66,6 +70,7 @@ class Deliveries final : public MessageCarrier {
     SharedBytes reply;
     std::vector<protocol::TransactionId> changes;  // the large ones that are not applied yet
     Micros held_at = 0;
+    Micros paced_until = 0;           // at most
     Micros in_line_at = 0;            // when the router was last told to wait on
     std::optional<uint64_t> channel;  // see LastSent
   };
@@ -75,13 +80,14 @@ class Deliveries final : public MessageCarrier {
     bool has_changes = false;
     std::vector<Incarnation> processes = {};
     std::optional<uint64_t> paced_channel = {};
+    Micros paced_for = 0;  // at most
     friend std::strong_ordering operator<=>(const Line&, const Line&) = default;
   };
   // The last record of which a message was sent. The hash of the channel of its longest message stands for all.
   struct LastSent {
     Slot slot = 0;
     Sequence record = 0;
-    size_t bytes = 0;
+    size_t longest_bytes = 0;
     uint64_t channel = 0;
   };
   struct Paced {

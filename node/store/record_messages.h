@@ -17,6 +17,7 @@ class MessageCarrier {
   [[nodiscard]] virtual std::vector<protocol::Addressee> addressees(protocol::ChannelKind kind,
                                                                     std::string_view channel) = 0;
   // Whether the slot is applying a decided change in chunks, whose messages somebody may hear [short-records].
+  // Also whether a reply may have to wait for a message that this node's own clients have already [bursts-paced].
   [[nodiscard]] virtual bool expects_messages(Slot slot) const = 0;
   // The record is committed. Sends the messages up to it, and then the reply, if `to` has a receiver
   // [reply-follows-message]. It makes no record, so the chains may call it.

@@ -9,7 +9,7 @@
 
 namespace chainring::protocol {
 
-// A head holds no reply for longer because its channel is paced. A reader that pauses for so long is not prompt.
+// A reader that pauses for so long is not prompt. A head paces a channel for so long after a process has named it.
 inline constexpr Micros kPaceInterval = 200 * kMicrosPerMilli;
 inline constexpr size_t kPacedChannelsMax = 1024;  // of one process
 

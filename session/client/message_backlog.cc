@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <tuple>
 
 #include "base/text.h"
 #include "base/world/transport.h"
 #include "protocol/slot.h"
+#include "protocol/wire/delivery_messages.h"
 #include "protocol/wire/pacing.h"
 #include "session/client/connections.h"
 
@@ -14,8 +16,13 @@ namespace chainring::session {
 
 size_t MessageBacklog::budget() const { return static_cast<size_t>(env_.settings.memory_budget().clients); }
 
-// One large message closes nobody.
-bool MessageBacklog::overflows() const { return (bytes() - store_.largest_block()) / 2 > budget(); }
+// One large message closes nobody. The messages of one record cannot be paced, so a small process lends the rest of its
+// memory to their prompt readers.
+bool MessageBacklog::overflows(bool for_prompt) const {
+  const size_t counted = bytes() - store_.largest_block();
+  return counted / 2 > budget() &&
+         (!for_prompt || counted > protocol::kRecordMessagesBytesMax || counted / 4 > budget());
+}
 
 void MessageBacklog::note_growth(size_t bytes) {
   added_bytes_ += bytes;
@@ -66,8 +73,16 @@ void MessageBacklog::end_delivery(std::string_view channel) {
   Client* const reader = connections_.find_alive(furthest_.id);
   if (reader == nullptr) return;
   connections_.account(*reader);
-  if (reader->messages.unread_bytes > kOutputLowWater && reader_of_.size() < protocol::kPacedChannelsMax)
-    reader_of_[protocol::key_hash(channel)] = reader->id;
+  if (reader->messages.unread_bytes <= kOutputLowWater) return;
+  const auto [noted, is_new] = reader_of_.insert_or_assign(protocol::key_hash(channel), reader->id);
+  if (!is_new) return;
+  // A burst for a pattern may use each channel once. So the confirmation of this very message has to name its channel,
+  // and an arbitrary other one makes room.
+  if (!paced_.empty()) paced_.insert(std::ranges::lower_bound(paced_, noted->first), noted->first);
+  if (reader_of_.size() <= protocol::kPacedChannelsMax) return;
+  const auto other = std::next(noted) == reader_of_.end() ? reader_of_.begin() : std::next(noted);
+  std::erase(paced_, other->first);
+  reader_of_.erase(other);
 }
 
 bool MessageBacklog::tick() {
@@ -89,13 +104,13 @@ bool MessageBacklog::tick() {
     messages.pace.note_behind(client->memory.written_bytes - env_.transport.unsent(client->conn), now);
     if (messages.pace.is_prompt(now)) prompt_bytes += messages.unread_bytes;
   }
-  if (overflows() && connections_.find(closed_) == nullptr) close_furthest_behind(readers);
+  if (overflows(false) && connections_.find(closed_) == nullptr) close_furthest_behind(readers);
   const std::vector<uint64_t> before = std::exchange(paced_, {});
   const bool is_burst = std::min(prompt_bytes, bytes()) > budget() / 4;
   pace(is_burst);
   // Nobody reports output that the system takes bit by bit.
   const Micros pause = std::max(kMicrosPerMilli, static_cast<Micros>(connections_.by_id().size() / 2));
-  due_at_ = is_burst || (closed_ != 0 && overflows()) ? now + pause : kNever;
+  due_at_ = is_burst || (closed_ != 0 && overflows(false)) ? now + pause : kNever;
   return paced_ != before;
 }
 
@@ -123,7 +138,7 @@ void MessageBacklog::close_furthest_behind(std::vector<Client*>& readers) {
   closed_ = 0;
   for (Client* const client : readers) {
     const Client* const first = readers.front();
-    if (!overflows() || rank(client) != rank(first) ||
+    if (!overflows(client->messages.pace.is_prompt(env_.now.mono)) || rank(client) != rank(first) ||
         client->messages.unread_bytes < first->messages.unread_bytes / 8 * 7)
       return;
     close(*client);

@@ -42,7 +42,7 @@ class MessageBacklog {
   // Call these two before and after the delivery of a message whose publisher could wait.
   void begin_delivery() { furthest_ = {}; }
   void end_delivery(std::string_view channel);
-  // The protocol::key_hash() of each paced channel, ascending. It changes only in tick().
+  // The protocol::key_hash() of each paced channel, ascending. There are at most protocol::kPacedChannelsMax.
   [[nodiscard]] const std::vector<uint64_t>& paced() const { return paced_; }
 
   bool tick();  // returns whether paced() has changed
@@ -55,7 +55,7 @@ class MessageBacklog {
   };
 
   [[nodiscard]] size_t budget() const;
-  [[nodiscard]] bool overflows() const;
+  [[nodiscard]] bool overflows(bool for_prompt) const;
   void note_growth(size_t bytes);
   void pace(bool is_needed);
   void close_furthest_behind(std::vector<Client*>& readers);

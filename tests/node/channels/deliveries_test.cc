@@ -181,6 +181,16 @@ TEST_CASE_METHOD(Listening, "Deliveries: only the publishers of a paced channel 
   scene.send(listener, protocol::FrameType::listeners,
              protocol::Listeners{++version, false, 0, {{protocol::ChannelKind::channel, "{a}b", 1}}});
   const ConnId router = GENERATE(false, true) ? listener : scene.router();
+  const auto answered = [&] {
+    std::vector<uint64_t> ids;
+    for (const Frame& frame : scene.frames(router)) {
+      protocol::Reply reply;
+      std::string_view body;
+      if (frame.type == protocol::FrameType::reply && protocol::split_payload(frame.payload, reply, body))
+        ids.push_back(reply.id);
+    }
+    return ids;
+  };
   const auto pace = [this](Sequence record) {
     scene.send(listener, protocol::FrameType::delivered,
                protocol::Delivered{{{slot, {1, record}}}, false, {protocol::key_hash("a")}});
@@ -190,10 +200,20 @@ TEST_CASE_METHOD(Listening, "Deliveries: only the publishers of a paced channel 
   scene.ask(router, 2, {"PUBLISH", "{a}b", "y"}, 2);
   scene.pass(protocol::kPaceInterval / 2);
   pace(2);
-  CHECK(scene.replies(router) == Said{"2 0 1 :1\r\n"});
+  CHECK(answered() == std::vector<uint64_t>{2});
   SECTION("its reader has caught up") { confirm(2); }
   SECTION("it stays paced") { scene.pass(protocol::kPaceInterval / 2); }
-  CHECK(scene.replies(router) == Said{"1 0 1 :1\r\n"});
+  CHECK(answered() == std::vector<uint64_t>{1});
+  pace(2);
+  scene.ask(router, 3, {"PUBLISH", "a", std::string(Deliveries::kShortTextBytesMax + 1, 'x')}, 3);
+  scene.ask(router, 4, {"PUBLISH", "a", "x"}, 4);
+  const auto stay_paced = [&](Micros time) {
+    for (constexpr Micros kStep = protocol::kPaceInterval / 2; time > 0; time -= kStep, scene.pass(kStep)) pace(4);
+  };
+  stay_paced(protocol::kPaceInterval);
+  CHECK(answered() == std::vector<uint64_t>{4});
+  stay_paced(Deliveries::kReplyWaitMax - protocol::kPaceInterval);
+  CHECK(answered() == std::vector<uint64_t>{3});
 }
 
 TEST_CASE("Deliveries: a burst is paced for the subscribers of the head itself", "[bursts-paced]") {

@@ -32,13 +32,14 @@ struct BacklogRig : Rig {
     transport.take_output(conn);
     return conn;
   }
+  void deliver(std::string_view channel, std::string_view text) {
+    backlog().begin_delivery();
+    clients.subscriptions().deliver({protocol::ChannelKind::channel, channel, text});
+    backlog().end_delivery(channel);
+  }
   void publish(std::string_view channel, size_t count, size_t bytes = kTextBytes) {
     const std::string text(bytes, 'v');
-    for (; count > 0; --count) {
-      backlog().begin_delivery();
-      clients.subscriptions().deliver({protocol::ChannelKind::channel, channel, text});
-      backlog().end_delivery(channel);
-    }
+    for (; count > 0; --count) deliver(channel, text);
     for (int i = 0; i < 2; ++i) pass(2 * kMicrosPerMilli);
   }
   MessageBacklog& backlog() { return clients.connections().messages(); }
@@ -97,6 +98,16 @@ TEST_CASE_METHOD(BacklogRig, "MessageBacklog: a slow reader is closed before a p
   CHECK(open(prompt));
 }
 
+TEST_CASE_METHOD(BacklogRig, "MessageBacklog: a small process has more room while the reader is prompt",
+                 "[laggards-closed]") {
+  const ConnId reader = subscriber("news");
+  publish("news", 120);
+  REQUIRE(open(reader));
+  SECTION("it pauses") { pass(protocol::kPaceInterval); }
+  SECTION("more comes") { publish("news", 60); }
+  CHECK_FALSE(open(reader));
+}
+
 TEST_CASE_METHOD(BacklogRig, "MessageBacklog: one large message closes nobody", "[laggards-closed]") {
   const std::array conns = {subscriber("news"), subscriber("news")};
   publish("news", 1, 5 * kBudget);
@@ -112,7 +123,7 @@ TEST_CASE_METHOD(BacklogRig, "MessageBacklog: monitors and caching clients are c
   const bool monitors = GENERATE(false, true);
   if (monitors) ask(reader, "MONITOR");
   const std::string text(kTextBytes, 'v');
-  for (int i = 0; i < 100; ++i, pass(kMicrosPerMilli)) {
+  for (int i = 0; i < 100; ++i, pass(10 * kMicrosPerMilli)) {
     if (!monitors) clients.push(id, text);
     REQUIRE(send(writer, request({"SET", "k", text})).size() > 0);
     transport.take_output(reader, 1000);
@@ -149,6 +160,18 @@ TEST_CASE_METHOD(BacklogRig, "MessageBacklog: a slow reader paces nobody", "[bur
   subscriber("other");
   publish("other", 20);
   CHECK(paces_only("other"));
+}
+
+TEST_CASE_METHOD(BacklogRig, "MessageBacklog: a burst for a pattern is paced on each new channel", "[bursts-paced]") {
+  ask(connect(), "PSUBSCRIBE news*");
+  clients.subscriptions().known(clients.subscriptions().take_changes().value().version);
+  publish("news", 30);
+  for (size_t i = 0; i < 2 * protocol::kPacedChannelsMax; ++i) {
+    const std::string channel = "news" + std::to_string(i);
+    deliver(channel, "x");
+    REQUIRE(std::ranges::binary_search(backlog().paced(), protocol::key_hash(channel)));
+  }
+  CHECK(backlog().paced().size() == protocol::kPacedChannelsMax);
 }
 
 TEST_CASE_METHOD(BacklogRig, "MessageBacklog: keyspace events pace no write", "[bursts-paced]") {

@@ -71,6 +71,23 @@ TEST_CASE_METHOD(Subscribed, "ListenerLinks: a kept message comes once, and not 
   CHECK(rig.transport.take_output(later).empty());
 }
 
+TEST_CASE_METHOD(Subscribed, "ListenerLinks: the nodes hear when the pacing of a channel begins and ends",
+                 "[bursts-paced]") {
+  const auto tells = [this](std::vector<uint64_t> paced) {
+    rig.transport.take_output(link);
+    rig.pass(2 * kMicrosPerMilli);
+    pass(0);
+    const protocol::Delivered delivered{.slots = {}, .paced = std::move(paced)};
+    return rig.transport.take_output(link).ends_with(encode(delivered, rig.transport.version().current()));
+  };
+  rig.settings.set_system_memory({kOtherProcessBaseBytes + (16 << 20), true});
+  rig.set(Setting::maxmemory, "auto");
+  links.receive({protocol::slot_of("a"), {{1, 1}}, {0, 1}, "a"}, std::string(3'000'000, 'x'));
+  CHECK(tells({protocol::key_hash("a")}));
+  rig.transport.take_output(client);
+  CHECK(tells({}));
+}
+
 TEST_CASE_METHOD(Subscribed, "ListenerLinks: a subscriber is closed when it may have missed a message",
                  "[gap-closes]") {
   REQUIRE_FALSE(is_closed());
