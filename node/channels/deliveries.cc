@@ -49,6 +49,19 @@ void Deliveries::note_sent(const protocol::Delivery& delivery, std::string_view 
   if (text.size() < last_sent_.longest_bytes) return;
   last_sent_.longest_bytes = text.size();
   last_sent_.channel = protocol::key_hash(delivery.channel);
+  attribute_to_large_changes();
+}
+
+// The record of such a reply has no messages. The longest one that follows it is most likely its own.
+void Deliveries::attribute_to_large_changes() {
+  const Slot slot = last_sent_.slot;
+  for (auto line = held_.lower_bound({slot, true}); line != held_.end() && line->first.slot == slot; ++line) {
+    for (HeldReply& held : line->second) {
+      if (last_sent_.longest_bytes <= held.longest_bytes) continue;
+      held.longest_bytes = last_sent_.longest_bytes;
+      held.channel = last_sent_.channel;
+    }
+  }
 }
 
 void Deliveries::send_headed(Incarnation process) {
@@ -84,7 +97,7 @@ void Deliveries::committed(Slot slot, Sequence record, const Destination& to, st
   if (to.receiver == nullptr) return;
   std::vector<protocol::TransactionId> changes = large_changes(slot);
   const Sequence first = to.follows_all ? 0 : record;
-  Line line{slot, !changes.empty(), awaited(slot, first, record, to)};
+  Line line{slot, to.is_large_change, !changes.empty(), awaited(slot, first, record, to)};
   std::optional<uint64_t> channel;
   if (last_sent_.slot == slot && last_sent_.record == first) channel = last_sent_.channel;
   const bool is_known = store_.chains().view(slot).head || to.link == kNoConn;
@@ -92,7 +105,7 @@ void Deliveries::committed(Slot slot, Sequence record, const Destination& to, st
   if (is_known && changes.empty() && line.processes.empty() && paced_until(channel) <= now)
     return to.receiver->release(slot, to, reply);
   const Micros until = end_of_wait();
-  const bool is_short = last_sent_.longest_bytes <= kShortTextBytesMax;
+  const bool is_short = !to.is_large_change && last_sent_.longest_bytes <= kShortTextBytesMax;
   hold(std::move(line), {first, record, until, to, SharedBytes(reply), std::move(changes), now,
                          is_short ? std::min(until, now + protocol::kPaceInterval) : until, now, channel});
 }

@@ -73,10 +73,12 @@ class Deliveries final : public MessageCarrier {
     Micros paced_until = 0;           // at most
     Micros in_line_at = 0;            // when the router was last told to wait on
     std::optional<uint64_t> channel;  // see LastSent
+    size_t longest_bytes = 0;
   };
   // Replies wait behind each other only if they wait for the same [held-apart].
   struct Line {
     Slot slot = 0;
+    bool is_large_change = false;
     bool has_changes = false;
     std::vector<Incarnation> processes = {};
     std::optional<uint64_t> paced_channel = {};
@@ -97,6 +99,7 @@ class Deliveries final : public MessageCarrier {
 
   void send(Incarnation process, Slot slot, Sequence through);
   void note_sent(const protocol::Delivery& delivery, std::string_view text);
+  void attribute_to_large_changes();
   void send_headed(Incarnation process);
   [[nodiscard]] std::vector<Incarnation> awaited(Slot slot, Sequence first, Sequence record,
                                                  const Destination& to) const;

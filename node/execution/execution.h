@@ -49,6 +49,7 @@ struct Destination {
   bool any_member = false;            // a router's read that any member of the chain may answer
   bool is_message = false;            // it answers no request, so it is dropped when its slot is lost
   bool follows_all = false;           // its messages may be in any earlier record [reply-follows-message]
+  bool is_large_change = false;       // its messages are in the records that apply it [short-records]
   bool has_queued = false;            // `came_at` is only when its queue last moved [queue-is-no-failure]
 };
 

@@ -190,6 +190,7 @@ void LongExecutions::end(ResumableExecution& run) {
   if (run.script != nullptr) committer_.tell_calls(run.requested, run.script_keys, around_.rules.placement);
   statistics_.note(requested.slot, run.command(), requested.bytes, run.reply.size());
   if (ending.noted) {
+    run.requested.to.is_large_change = true;
     const Committer::Answered answer{&requested, &run.reply};
     return prepared_.decide({*ending.noted, {requested.slot}}, requested.now, {}, {&answer, 1});
   }

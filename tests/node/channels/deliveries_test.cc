@@ -216,6 +216,22 @@ TEST_CASE_METHOD(Listening, "Deliveries: only the publishers of a paced channel 
   CHECK(answered() == std::vector<uint64_t>{3});
 }
 
+TEST_CASE_METHOD(Listening, "Deliveries: a message that travels in chunks is paced too", "[bursts-paced]") {
+  scene.serve({kSelf});
+  const ConnId router = scene.router();
+  link();
+  scene.ask(router, 1, {"PUBLISH", "a", std::string(3'000'000, 'x')}, 1);
+  for (int i = 0; i < 20; ++i) scene.pass(kMicrosPerMilli);
+  REQUIRE_FALSE(scene.node.store().chains().mailboxes().empty());
+  const Sequence last = scene.node.store().chains().applied(slot);
+  scene.send(listener, protocol::FrameType::delivered,
+             protocol::Delivered{{{slot, {1, last}}}, false, {protocol::key_hash("a")}});
+  scene.pass(10 * kMicrosPerMilli);
+  CHECK(scene.replies(router).empty());
+  confirm(last);
+  CHECK(scene.replies(router) == Said{"1 0 1 :1\r\n"});
+}
+
 TEST_CASE("Deliveries: a burst is paced for the subscribers of the head itself", "[bursts-paced]") {
   Settings settings = node_settings();
   settings.set_system_memory({kNodeBaseBytes + (20 << 20), true});
