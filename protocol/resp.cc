@@ -14,7 +14,9 @@ namespace {
 
 // How much capacity next() keeps, so that one request with a million arguments does not occupy its memory for ever.
 constexpr size_t kKeptArgsMax = 1024;
-constexpr size_t kKeptUnpackedBytesMax = 16 * 1024;
+// Each idle connection has a parser, so it keeps little memory between requests [state-has-room].
+constexpr size_t kIdleArgsMax = 16;
+constexpr size_t kKeptUnpackedBytesMax = 128;
 
 // Fast path for a complete line with a canonical, non-negative decimal of up to 9 digits: the form of every valid count
 // and length. Returns the line's length in bytes, or 0 for any other line.
@@ -119,8 +121,8 @@ void RequestParser::reset() {
   args_left_ = 0;
   bulk_size_ = -1;
   in_multibulk_ = false;
-  if (ranges_.capacity() > kKeptArgsMax) ranges_ = std::vector<Range>();
-  if (args_.capacity() > kKeptArgsMax) args_ = std::vector<std::string_view>();
+  if (ranges_.capacity() > kIdleArgsMax) ranges_ = std::vector<Range>();
+  if (args_.capacity() > kIdleArgsMax) args_ = std::vector<std::string_view>();
   if (unpacked_.capacity() > kKeptUnpackedBytesMax) std::string().swap(unpacked_);
   ranges_.clear();
   args_.clear();

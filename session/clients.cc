@@ -48,7 +48,7 @@ Clients::Clients(Settings& settings, Transport& transport, Random& random, Log& 
       monitors_(std::make_unique<Monitors>(env_, *connections_)),
       slow_log_(std::make_unique<SlowLog>(env_, *connections_, facts_.client_ids_from)),
       subscriptions_(std::make_unique<Subscriptions>(env_, *connections_)),
-      tracking_(std::make_unique<Tracking>(*connections_, *subscriptions_)),
+      tracking_(std::make_unique<Tracking>(settings, *connections_, *subscriptions_)),
       blocked_(std::make_unique<BlockedClients>(env_, *connections_)),
       availability_(std::make_unique<Availability>(env_, *blocked_, *subscriptions_, *tracking_)),
       revocations_(std::make_unique<Revocations>(env_, *connections_, *logins_, *monitors_, *subscriptions_, *tracking_,
@@ -255,6 +255,8 @@ void Clients::flush(Now now) {
   }
   is_unusual_ |= blocked_->next_tick() <= now.mono;
   blocked_->tick(pauses_->holds_writes());
+  is_unusual_ |= tracking_->next_tick() <= now.mono;
+  tracking_->tick();
   sleepers_->tick(*slow_log_);
   room_->follow_settings();
   room_->tick();
@@ -279,7 +281,8 @@ Micros Clients::next_tick() const {
   if (!turn_line_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
   return std::min({connections_->next_tick(), limits_->next_tick(subscriptions_->clients() > 0), pauses_->next_tick(),
                    logins_->next_tick(), judge_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(),
-                   statistics_->next_tick(), room_->next_tick(), read_ahead_->next_tick(), end_by_});
+                   statistics_->next_tick(), room_->next_tick(), read_ahead_->next_tick(), end_by_,
+                   tracking_->next_tick()});
 }
 
 }  // namespace chainring::session

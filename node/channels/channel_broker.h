@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/settings/client_state.h"
 #include "engine/audience.h"
 #include "node/channels/channel_leases.h"
 #include "node/channels/deliveries.h"
@@ -70,7 +71,7 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   [[nodiscard]] bool observes() const override { return invalidations_.any() || listeners_.any_prefix(); }
   [[nodiscard]] bool broadcasts() const override { return listeners_.any_prefix(); }
   void keys_read(Slot slot, std::span<const uint64_t> hashes, const Origin& by) override {
-    invalidations_.read(slot, hashes, by.link);
+    invalidations_.read(slot, hashes, by.link, forgetful_table_bytes(view_.settings.memory_budget()));
   }
   void keys_changed(Slot slot, std::string_view ops, const Origin& by) override;
   void script_ran(const Destination& to, protocol::ScriptRan&& ran) override;

@@ -4,17 +4,29 @@
 
 namespace chainring::node {
 
-void Invalidations::read(Slot slot, std::span<const uint64_t> hashes, ConnId by) {
-  if (readers_.size() + hashes.size() > kKeysMax) {
-    for (const auto& [key, links] : readers_) {
-      for (const ConnId link : links) tell_all(link);
+void Invalidations::read(Slot slot, std::span<const uint64_t> hashes, ConnId by, size_t bytes_max) {
+  if (hashes.empty()) return;
+  Read& read = readers_[by];
+  const size_t buckets = read.keys.bucket_count();
+  read.slots.set(slot);
+  for (const uint64_t hash : hashes) read.keys.insert(SlotKeyHash()({slot, hash}));
+  if (read.keys.size() > kKeysMax) {
+    tell_all(by);
+    readers_.erase(by);
+  } else if (read.keys.bucket_count() != buckets) {
+    while (bytes() > bytes_max) {
+      const auto most =
+          std::ranges::max_element(readers_, {}, [](const auto& one) { return one.second.keys.bucket_count(); });
+      tell_all(most->first);
+      readers_.erase(most);
     }
-    readers_.clear();
   }
-  for (const uint64_t hash : hashes) {
-    std::vector<ConnId>& links = readers_[SlotKey{slot, hash}];
-    if (std::find(links.begin(), links.end(), by) == links.end()) links.push_back(by);
-  }
+}
+
+size_t Invalidations::bytes() const {
+  size_t sum = 0;
+  for (const auto& [link, read] : readers_) sum += sizeof(read) + read.keys.bucket_count() * (sizeof(size_t) + 1);
+  return sum;
 }
 
 void Invalidations::tell(ConnId link, std::string_view key, const Origin& by) {
@@ -24,24 +36,22 @@ void Invalidations::tell(ConnId link, std::string_view key, const Origin& by) {
 void Invalidations::changed(Record record, std::string_view key, uint64_t hash, const Origin& by,
                             const std::set<ConnId>& broadcast) {
   for (const ConnId link : broadcast) held_[record.slot].push_back({record.sequence, link, std::string(key), by});
-  const auto at = readers_.find(SlotKey{record.slot, hash});
-  if (at == readers_.end()) return;
-  for (const ConnId link : at->second) {
-    if (!broadcast.contains(link)) tell(link, key, by);
+  for (auto at = readers_.begin(); at != readers_.end();) {
+    auto& [link, read] = *at;
+    if (read.keys.erase(SlotKeyHash()({record.slot, hash})) != 0 && !broadcast.contains(link)) tell(link, key, by);
+    at = read.keys.empty() ? readers_.erase(at) : std::next(at);
   }
-  readers_.erase(at);
 }
 
+// A process that is told to forget all keys has none left in other slots either. One with BCAST is told only later, so
+// it has to hear of the changes in those slots until then.
 void Invalidations::changed_all(Record record, const std::set<ConnId>& broadcast) {
   for (const ConnId link : broadcast) held_[record.slot].push_back({record.sequence, link, std::nullopt, {}});
-  for (auto at = readers_.begin(); at != readers_.end();) {
-    const auto here = at++;
-    if (here->first.slot != record.slot) continue;
-    for (const ConnId link : here->second) {
-      if (!broadcast.contains(link)) tell_all(link);
-    }
-    readers_.erase(here);
-  }
+  std::erase_if(readers_, [&](const auto& reader) {
+    const bool forgets = reader.second.slots[record.slot] && !broadcast.contains(reader.first);
+    if (forgets) tell_all(reader.first);
+    return forgets;
+  });
 }
 
 void Invalidations::release(const std::function<bool(Record)>& is_uncommitted) {
@@ -70,11 +80,7 @@ std::map<ConnId, Invalidations::Told> Invalidations::take() {
 
 void Invalidations::forget_link(ConnId link) {
   pending_.erase(link);
-  for (auto at = readers_.begin(); at != readers_.end();) {
-    const auto here = at++;
-    std::erase(here->second, link);
-    if (here->second.empty()) readers_.erase(here);
-  }
+  readers_.erase(link);
 }
 
 }  // namespace chainring::node

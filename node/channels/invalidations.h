@@ -3,11 +3,13 @@
 //
 // A process with BCAST clients is told only when the change is committed [broadcast-after-commit].
 //
-// Pure. Thread-safety: none; one owner. Limits: kKeysMax keys. When there are more, everybody is told to forget all.
+// Pure. Thread-safety: none; one owner. Limits: kKeysMax keys for each link, and the bytes that read() is given for all
+// links. Beyond them, the process with the most keys is told to forget all [state-has-room].
 // The changes that wait are those of uncommitted records, which have their own limit [memory-backpressure].
 #pragma once
 
 #include <algorithm>
+#include <bitset>
 #include <deque>
 #include <functional>
 #include <map>
@@ -18,7 +20,7 @@
 #include <string_view>
 #include <vector>
 
-#include <boost/unordered/unordered_flat_map.hpp>
+#include <boost/unordered/unordered_flat_set.hpp>
 
 #include "base/world/transport.h"
 #include "node/execution/execution.h"
@@ -30,7 +32,7 @@ class Invalidations {
  public:
   static constexpr size_t kKeysMax = 1'000'000;
 
-  void read(Slot slot, std::span<const uint64_t> hashes, ConnId by);
+  void read(Slot slot, std::span<const uint64_t> hashes, ConnId by, size_t bytes_max);
   // A record has changed the key, or all keys of its slot. The processes at `broadcast` are told whether they have read
   // it or not, but only after release().
   struct Record {
@@ -49,6 +51,7 @@ class Invalidations {
   void release(const std::function<bool(Record)>& is_uncommitted);
 
   [[nodiscard]] bool any() const { return !readers_.empty(); }
+  [[nodiscard]] size_t bytes() const;  // of the keys that were read
 
   // What is to be told now, by link.
   struct Told {
@@ -70,11 +73,17 @@ class Invalidations {
     Origin by;
   };
 
+  // The keys that one process has read. Dropping them frees a single block, however many they are [state-in-steps].
+  struct Read {
+    boost::unordered_flat_set<size_t> keys;  // by SlotKeyHash
+    std::bitset<kSlotCount> slots;           // in which it may have keys
+  };
+
   void tell(ConnId link, std::string_view key, const Origin& by);
   void tell_all(ConnId link) { pending_[link].all = true; }
 
   std::map<Slot, std::deque<Held>> held_;  // none is empty
-  boost::unordered_flat_map<SlotKey, std::vector<ConnId>, SlotKeyHash> readers_;
+  std::map<ConnId, Read> readers_;         // none is empty
   std::map<ConnId, Told> pending_;
 };
 

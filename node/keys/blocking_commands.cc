@@ -83,7 +83,6 @@ void BlockingCommands::wait_again(const Execution& execution) {
 }
 
 std::vector<KeyWaiters::Turn> BlockingCommands::call(Micros now, Millis key_time) {
-  if (waiters_.next_call() > now) return {};
   return waiters_.call(now, count_, [&](const KeyWaiters::Wish& wish, std::string_view key) {
     ASSERT(wish.claim.has_value(), "only waiters with a claim have a timer");
     const std::optional<Millis> since = database_->idle_since(wish.slot, key, wish.db, wish.claim->group);

@@ -10,9 +10,13 @@
 // XREADGROUP with CLAIM also waits for a pending entry to become idle enough. Such a waiter has a timer, which is set
 // again whenever the pending entries of its stream may have changed.
 //
-// Pure. Thread-safety: none; one owner. Limits: kWaitersMax.
+// Whatever concerns many waiters at once is done in steps, and call() goes on with it [state-in-steps]. A waiter that
+// is about to be forgotten keeps its position until then, as if the message had come later.
+//
+// Pure. Thread-safety: none; one owner. Limits: kWaitersMax, and the room that the budget leaves [state-has-room].
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -24,6 +28,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/settings/memory_budget.h"
 #include "base/time.h"
 #include "base/world/transport.h"
 #include "engine/value_type.h"
@@ -34,6 +39,8 @@ class KeyWaiters {
  public:
   static constexpr size_t kWaitersMax = 1'000'000;
   static constexpr Micros kComesWithin = kMicrosPerSecond;
+  // Each kind of work in a turn stops after so many steps. A step is a waiter, or one of its keys.
+  static constexpr size_t kStepsMax = 8192;
 
   struct Waiter {
     ConnId link = kNoConn;  // of its router; kNoConn: a client of this node
@@ -60,8 +67,10 @@ class KeyWaiters {
   // How long it is until the wish's claim may find something in this key, if no op comes; kNever when it never will.
   using UntilIdle = std::function<Micros(const Wish& wish, std::string_view key)>;
 
+  void set_budget(const MemoryBudget& budget) { budget_ = budget; }
+
   // It waits from now on. If it waits for the same already, it keeps its position and can be called again. Returns
-  // false when there are too many.
+  // false when there is no room for it.
   [[nodiscard]] bool add(const Waiter& waiter, Wish wish);
   enum class Verdict : uint8_t {
     takes,  // what is there, if anything
@@ -74,13 +83,18 @@ class KeyWaiters {
   // It has seen that there is something, and will take it by other means: for kComesWithin it is as if it had been
   // called.
   void keeps_turn(const Waiter& waiter, Slot slot, Micros now);
-  void remove(const Waiter& waiter, Slot slot);
+  void remove(const Waiter& waiter, Slot slot);  // its command has run
+  void leave(const Waiter& waiter, Slot slot);   // it has stopped waiting
   void forget_link(ConnId link);
   void forget_slot(Slot slot);
-  // Forgets the waiters with such a wish, and gives each a turn, so that its client asks again elsewhere.
-  void dismiss_if(const std::function<bool(const Wish&)>& is_misplaced);
+  // Forgets the waiters with such a wish, and gives each a turn, so that its client asks again elsewhere. The second
+  // form looks at one waiter. Lifetime of what `is_misplaced` refers to: that of this object.
+  using Picks = std::function<bool(const Wish&)>;
+  void dismiss_if(Picks is_misplaced);
+  void dismiss_if(Picks is_misplaced, const Waiter& waiter, Slot slot);
 
   [[nodiscard]] size_t size() const { return entries_.size(); }
+  [[nodiscard]] size_t bytes() const { return bytes_; }
   [[nodiscard]] bool any(Slot slot) const { return !slots_.empty() && slots_.contains(slot); }
   [[nodiscard]] std::vector<Slot> slots() const;
 
@@ -110,9 +124,11 @@ class KeyWaiters {
   struct Entry {
     Wish wish;
     uint64_t order = 0;  // of arrival
+    uint64_t added = 0;  // the same for its last add()
     Micros called_at = kNever;
     Micros idle_at = kNever;  // its entry in idle_timers_
     State state = State::waits;
+    bool is_due = false;  // it is in due_readers_
   };
   using EntryKey = std::pair<Slot, Waiter>;
   using Entries = std::map<EntryKey, Entry>;
@@ -131,6 +147,15 @@ class KeyWaiters {
     [[nodiscard]] bool empty() const { return waiting.empty() && coming.empty() && late.empty(); }
   };
   using Queues = std::map<QueueName, Queue>;
+  // Forgets the waiters from `next` to `last` that were added before it began.
+  struct Sweep {
+    enum class Tells : uint8_t { nobody, own_clients, all };  // who gets a turn, to ask again elsewhere
+    EntryKey next, last;
+    Tells tells = Tells::nobody;
+    std::optional<ConnId> link = std::nullopt;  // if set, only those of this link
+    Picks picks = nullptr;                      // if set, only those with such a wish
+    uint64_t added_until = 0;
+  };
 
   [[nodiscard]] static QueueName name_of(const Wish& wish, std::string_view key) {
     return {wish.type, wish.db, std::string(key)};
@@ -139,15 +164,29 @@ class KeyWaiters {
   void touch_all(const Entry& entry);
   void set_state(Entries::iterator at, State state);
   void erase(Entries::iterator at);
+  [[nodiscard]] bool admit(const Waiter& waiter, const Wish& wish);
+  void begin_sweep(Sweep sweep);
+  void sweep();
+  void touch_changed_slots();
   void give_up_late(Micros now);
+  void call_touched(Micros now, const Count& count, std::vector<Turn>& turns);
   void note_called(Entries::iterator at, Micros now);
   void call(Entries::iterator at, Micros now, std::vector<Turn>& turns);
-  void call_readers(Queue& queue, bool any_entry, Micros now, std::vector<Turn>& turns);
+  void note_readers(const Queue& queue, bool any_entry);
+  void call_readers(Micros now, std::vector<Turn>& turns);
   void set_idle_timer(Entries::iterator at, Micros when);
   void call_claimers(Micros now, const UntilIdle& until_idle, std::vector<Turn>& turns);
   void call_early(Queue& queue, uint64_t elements, Micros now, std::vector<Turn>& turns);
   [[nodiscard]] static bool shares(engine::ValueType type) { return type == engine::ValueType::stream; }
 
+  MemoryBudget budget_;
+  size_t bytes_ = 0;
+  std::map<Waiter, size_t> bytes_of_clients_;  // without the queues, which they share
+  std::deque<Sweep> sweeps_;
+  size_t swept_steps_ = 0;                   // since the last call()
+  size_t steps_ = 0;                         // of the present kind of work in call()
+  std::map<Slot, QueueName> changed_slots_;  // their queues from this one on have to be touched
+  std::deque<EntryKey> due_readers_;         // of streams; they have to be called
   Entries entries_;
   std::map<Slot, Queues> slots_;  // those that have waiters
   uint64_t last_order_ = 0;

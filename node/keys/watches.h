@@ -6,10 +6,11 @@
 // Beyond the limit, the keys that were watched longest ago are forgotten, and then count as changed.
 // So a key that changes is forgotten at once, and the usual transaction, which writes what it watches, leaves nothing.
 //
-// Pure. Thread-safety: none; one owner. Keeps at most 2 * kKeysMax keys.
+// Pure. Thread-safety: none; one owner. Keeps at most 2 * kKeysMax keys, and fewer in little memory [state-has-room].
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <span>
 #include <utility>
 #include <vector>
@@ -30,6 +31,13 @@ class WatchedKeys {
 
   WatchedKeys() : whole_slots_(kSlotCount) {}
 
+  // Both generations together take at most so many bytes, once the present ones have been replaced.
+  void set_bytes_max(size_t bytes) {
+    // A table has a power of two of groups. Each has 15 places, and is filled with 12 keys at most.
+    constexpr size_t kGroupBytes = 16 + 15 * sizeof(Changes::value_type), kGroupKeys = 12;
+    keys_max_ = std::min(kKeysMax, std::bit_floor(std::max<size_t>(bytes / 2 / kGroupBytes, 1)) * kGroupKeys);
+  }
+
   // Whether a key is watched at all. Changes before that need not be noted.
   [[nodiscard]] bool any() const { return !younger_.empty() || !older_.empty(); }
 
@@ -43,7 +51,7 @@ class WatchedKeys {
       last_change = std::min(last_change, known->second);
       older_.erase(known);
     }
-    if (younger_.size() == kKeysMax && !younger_.contains(key)) {
+    if (younger_.size() >= keys_max_ && !younger_.contains(key)) {
       older_ = std::exchange(younger_, {});
     }
     const auto [at, added] = younger_.emplace(key, last_change);
@@ -73,6 +81,7 @@ class WatchedKeys {
  private:
   using Changes =
       boost::unordered_flat_map<SlotKey, Sequence, SlotKeyHash>;  // the key has not changed after this record
+  size_t keys_max_ = kKeysMax;                                    // of each generation
   Changes younger_;
   Changes older_;                      // the previous generation
   std::vector<Sequence> whole_slots_;  // by slot: the last change of all its keys
@@ -87,6 +96,7 @@ class Watches {
   // Watches the command's keys, which have these hashes, and returns the mark. It may leave when `needs` is committed.
   [[nodiscard]] std::string watch(const Execution& execution, const std::vector<uint64_t>& key_hashes, Sequence needs,
                                   Millis now);
+  void set_bytes_max(size_t bytes) { keys_.set_bytes_max(bytes); }
   [[nodiscard]] bool any() const { return keys_.any(); }
   // The record has these ops. Call it for each record while any().
   void note_changes(Slot slot, std::string_view ops, Sequence sequence);

@@ -1,6 +1,7 @@
 #include "node/serve/direct_clients.h"
 
 #include <algorithm>
+#include <bitset>
 #include <utility>
 
 #include "base/text.h"
@@ -150,18 +151,20 @@ void DirectClients::forget_keys_elsewhere() {
   if (clients_.tracking().keys() == 0) return;
   const Chains& chains = store_.chains();
   tracked_in_.resize(kSlotCount);
-  clients_.tracking().forget_keys([&](std::string_view key) {
-    const Slot slot = view_.table.placement().slot_of(key);
-    return !chains.heads(slot, 0) || chains.epoch(slot) > tracked_in_[slot] + 1;
-  });
-  for (uint32_t slot = 0; slot < kSlotCount; ++slot) tracked_in_[slot] = chains.epoch(static_cast<Slot>(slot));
+  std::bitset<kSlotCount> lost;
+  for (Slot slot = 0; slot < kSlotCount; ++slot) {
+    const Epoch before = std::exchange(tracked_in_[slot], chains.epoch(slot));
+    lost[slot] = !chains.heads(slot, 0) || chains.epoch(slot) > before + 1;
+  }
+  clients_.tracking().forget_keys(
+      [this, lost](std::string_view key) { return lost[view_.table.placement().slot_of(key)]; });
 }
 
 void DirectClients::stop_waiting(session::ClientId client) {
   leader_.lock_waits().stop(client);
   const auto at = blocked_in_.find(client);
   if (at == blocked_in_.end()) return;
-  store_.blocking.waiters().remove({kNoConn, client}, at->second);
+  store_.blocking.waiters().leave({kNoConn, client}, at->second);
   blocked_in_.erase(at);
 }
 

@@ -280,7 +280,7 @@ void RouterRequests::hold(const Request& request, session::HoldReason /*reason*/
 
 void RouterRequests::on_stop_waiting(ConnId link, std::string_view payload) {
   const auto said = decode<protocol::StopWaiting>(payload);
-  if (said && said->slot < kSlotCount) store_.blocking.waiters().remove({link, said->waiter}, said->slot);
+  if (said && said->slot < kSlotCount) store_.blocking.waiters().leave({link, said->waiter}, said->slot);
 }
 
 void RouterRequests::call(const std::vector<KeyWaiters::Turn>& turns) {

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/activity.h"
+#include "base/settings/client_state.h"
 #include "base/text.h"
 #include "engine/keyspace/key_store.h"
 #include "node/limits/encoding_limits.h"
@@ -14,7 +15,8 @@ namespace {
 
 constexpr std::string_view kOtherRules =
     "TRYAGAIN the placement rules have moved the keys to another slot; the command was not executed, try again";
-constexpr std::string_view kTooManyWait = "ERR too many clients are blocked at this node";
+constexpr std::string_view kTooManyWait =
+    "ERR too many clients are blocked at this node, or they wait for too many keys";
 constexpr std::string_view kCommandTooLong = "ERR the command is too large to run atomically; split it up";
 // Bytes of an op beside one of its arguments: the name, the numbers and the lengths.
 constexpr size_t kAroundArgBytes = 64;
@@ -83,7 +85,7 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
   if (table.message().rules != rules_.texts) {
     rules_.texts = table.message().rules;
     ++rules_.number;
-    dismiss_misplaced_waiters();
+    blocking.waiters().dismiss_if([this](const KeyWaiters::Wish& wish) { return is_misplaced(wish); });
   }
   arrivals.follow(table.era());
   fallback_audit.follow(table, self);
@@ -98,15 +100,15 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
 }
 
 // [waiters-follow]
-void Store::dismiss_misplaced_waiters() {
-  blocking.waiters().dismiss_if([this](const KeyWaiters::Wish& wish) {
-    return std::ranges::any_of(wish.keys, [&](const auto& key) { return rules_.placement.slot_of(key) != wish.slot; });
-  });
+bool Store::is_misplaced(const KeyWaiters::Wish& wish) const {
+  return std::ranges::any_of(wish.keys, [&](const auto& key) { return rules_.placement.slot_of(key) != wish.slot; });
 }
 
 void Store::wait_again(const Execution& execution, RequestKeys::At at) {
   blocking.wait_again(execution);
-  if (at != RequestKeys::At::here) dismiss_misplaced_waiters();
+  if (at == RequestKeys::At::here) return;
+  blocking.waiters().dismiss_if([this](const KeyWaiters::Wish& wish) { return is_misplaced(wish); },
+                                {execution.to.link, execution.waiter}, execution.slot);
 }
 
 void Store::apply_settings(const Settings& settings, const session::SettingOverrides& overrides, Log& log) {
@@ -124,6 +126,8 @@ void Store::apply_settings(const Settings& settings, const session::SettingOverr
   chains_.senders().set_maxmemory(memory.max());
   if (usage) usage->curve().fit();
   memory.set_budget(budget);
+  watches.set_bytes_max(forgetful_table_bytes(budget));
+  blocking.waiters().set_budget(budget);
   defragmenter.set(settings.flag(Setting::activedefrag), static_cast<uint64_t>(budget.free_pages));
   const int64_t fitting = settings.fitting_maxmemory();
   if (std::exchange(warned_maxmemory_, fitting == 0 ? -1 : budget.data) == budget.data || fitting == 0) return;

@@ -149,7 +149,7 @@ class Store final : private ChainObserver {
 
   void look_ahead_at_elements(std::span<const session::ParsedRequest> requests) const;
 
-  void dismiss_misplaced_waiters();
+  [[nodiscard]] bool is_misplaced(const KeyWaiters::Wish& wish) const;
 
   // Ends the try of a request whose keys are not `here`.
   [[nodiscard]] Outcome turn_away(const RequestContext& requested, RequestKeys::At at);

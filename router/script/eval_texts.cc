@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/settings/client_state.h"
 #include "base/text.h"
 #include "engine/script/library.h"
 #include "engine/script/sha1.h"
@@ -25,7 +26,7 @@ void EvalTexts::add(std::string_view text, MemberId member) {
   if (text.size() > kBytesMax / 16) return;
   auto at = by_text_.find(text);
   if (at == by_text_.end()) {
-    const size_t room = std::min(kBytesMax, static_cast<size_t>(settings_.memory_budget().clients) / 2);
+    const size_t room = std::min(kBytesMax, forgetful_table_bytes(settings_.memory_budget()));
     if (bytes_ + text.size() > room || by_text_.size() >= kTextsMax) clear();
     auto script = by_sha1_.try_emplace(engine::sha1_hex(text)).first;
     script->second.text = text;

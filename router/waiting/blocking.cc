@@ -8,12 +8,14 @@
 #include "protocol/command/peek.h"
 #include "protocol/resp.h"
 #include "protocol/split_replies.h"
+#include "protocol/waiter_id.h"
 #include "router/operation/lone_request.h"
 #include "session/client/blocked_clients.h"
 
 namespace chainring::router {
 namespace {
 
+using protocol::client_of_waiter;
 using protocol::CommandId;
 using Takes = protocol::BlockingCall::Takes;
 
@@ -35,7 +37,7 @@ ConnId WaitingKeys::link_to(Place place) const {
 }
 
 void WaitingKeys::add(uint64_t waiter, Place place) {
-  std::vector<Waiter>& waiters = waiters_[client_of(waiter)];
+  std::vector<Waiter>& waiters = waiters_[client_of_waiter(waiter)];
   const size_t part = waiter % kPartsMax;
   if (waiters.size() <= part) waiters.resize(part + 1);
   waiters[part] = {waiter, place, link_to(place), table_.range(place).epoch};
@@ -46,7 +48,7 @@ void WaitingKeys::cancel(uint64_t waiter, Place place) {
   Lane* const lane = links_.open_lane(place);
   if (lane == nullptr) return;
   lane->tell(protocol::FrameType::stop_waiting, protocol::StopWaiting{place, waiter});
-  static_cast<void>(clients_.blocked().try_again(client_of(waiter)));
+  static_cast<void>(clients_.blocked().try_again(client_of_waiter(waiter)));
 }
 
 size_t WaitingKeys::first_woken(session::ClientId client) const {
@@ -89,11 +91,11 @@ void WaitingKeys::retry_outdated() {
 
 void WaitingKeys::on_turns(Lane& lane, const protocol::TryAgain& message) {
   for (const protocol::TryAgain::Turn& turn : message.turns) {
-    const auto known = waiters_.find(client_of(turn.waiter));
+    const auto known = waiters_.find(client_of_waiter(turn.waiter));
     const size_t part = turn.waiter % kPartsMax;
     if (known != waiters_.end() && part < known->second.size()) known->second[part].is_woken = true;
     // A client whose try is under way is not noted here yet, but waits all the same.
-    const bool waits = clients_.blocked().try_again(client_of(turn.waiter));
+    const bool waits = clients_.blocked().try_again(client_of_waiter(turn.waiter));
     if (!waits) lane.tell(protocol::FrameType::stop_waiting, protocol::StopWaiting{turn.slot, turn.waiter});
   }
 }
@@ -125,7 +127,7 @@ void Blocking::add_part(Place place, std::string bytes) {
   Part part{place, flags(protocol::may_write(command_)), std::move(bytes)};
   if (is_slot(place)) {
     part.flags |= protocol::kRequestWaits;
-    part.waiter = WaitingKeys::waiter_id(ticket_.client, parts_.size());
+    part.waiter = protocol::waiter_id(ticket_.client, parts_.size());
   }
   part.lets_others_run = command_.id == CommandId::xread;
   parts_.push_back(std::move(part));

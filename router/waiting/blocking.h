@@ -6,6 +6,7 @@
 #include <unordered_map>
 
 #include "protocol/command/blocking.h"
+#include "protocol/waiter_id.h"
 #include "router/operation/operation.h"
 
 namespace chainring::router {
@@ -15,12 +16,7 @@ namespace chainring::router {
 class WaitingKeys {
  public:
   // A command's keys are asked for in so many parts at most: its waiters' ids are its client's, and a part's number.
-  static constexpr unsigned kPartBits = 12;
-  static constexpr size_t kPartsMax = size_t{1} << kPartBits;
-  [[nodiscard]] static constexpr uint64_t waiter_id(session::ClientId client, size_t part) {
-    return client << kPartBits | part;
-  }
-  [[nodiscard]] static constexpr session::ClientId client_of(uint64_t waiter) { return waiter >> kPartBits; }
+  static constexpr size_t kPartsMax = size_t{1} << protocol::kWaiterPartBits;
 
   WaitingKeys(Links& links, const ring::Table& table, session::Clients& clients)
       : links_(links), table_(table), clients_(clients) {}

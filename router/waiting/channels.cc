@@ -1,7 +1,9 @@
 #include "router/waiting/channels.h"
 
+#include <bitset>
+
 #include "base/text.h"
-#include "router/waiting/blocking.h"
+#include "protocol/waiter_id.h"
 #include "session/pubsub/subscriptions.h"
 #include "session/pubsub/tracking.h"
 
@@ -13,7 +15,7 @@ void Channels::on_frame(Lane& lane, const protocol::Frame& frame, Micros now) {
     if (!invalidated) return;
     for (protocol::Invalidated::Key& changed : invalidated->keys) {
       // Blocking commands name their waiter. No id of a client here is that of a waiter.
-      if (!clients_.has(changed.by)) changed.by = WaitingKeys::client_of(changed.by);
+      if (!clients_.has(changed.by)) changed.by = protocol::client_of_waiter(changed.by);
     }
     clients_.tracking().invalidate(*invalidated);
   } else if (frame.type == protocol::FrameType::script_ran) {
@@ -62,21 +64,17 @@ void Channels::forget_keys_of_lost_heads(const Placing& placing) {
     const Lane* const lane = links_.lane(slot);
     return lane == nullptr ? kNoConn : lane->conn();
   };
-  if (clients_.tracking().keys() > 0) {
-    clients_.tracking().forget_keys([&](std::string_view key) {
-      const Place place = placing.place_of(key);
-      if (!is_slot(place)) return leader_link_ != links_.leader().conn();
-      return link_of(place) != heads_[place].link ||
-             (table_.has_ranges() && table_.range(static_cast<Slot>(place)).epoch > heads_[place].epoch + 1);
-    });
-  }
+  std::bitset<session::kPlaceCount> lost;
   for (const protocol::TableRange& range : table_.message().ranges) {
     for (Place slot = range.first; slot <= range.last; ++slot) {
-      heads_[slot].link = link_of(slot);
-      heads_[slot].epoch = range.epoch;
+      const SlotHead head{link_of(slot), range.epoch};
+      lost[slot] = head.link != heads_[slot].link || head.epoch > heads_[slot].epoch + 1;
+      heads_[slot] = head;
     }
   }
-  leader_link_ = links_.leader().conn();
+  lost[session::kLockPlace] = std::exchange(leader_link_, links_.leader().conn()) != links_.leader().conn();
+  if (lost.none()) return;
+  clients_.tracking().forget_keys([placing, lost](std::string_view key) { return lost[placing.place_of(key)]; });
 }
 
 void Channels::announce_listeners(Micros now) {

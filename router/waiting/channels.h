@@ -28,8 +28,9 @@ class Channels {
   void on_frame(Lane& lane, const protocol::Frame& frame, Micros now);
   // Answers a PUBLISH under a lease. Returns false when the channel's head has to.
   [[nodiscard]] bool publish_here(const session::ClientRequest& request, Micros now);
-  void forget_keys_of_lost_heads(const Placing& placing);  // after each change of the table or the links
-  void announce_listeners(Micros now);                     // at the end of each turn
+  // Call it after each change of the table or the links. What `placing` refers to outlives this object.
+  void forget_keys_of_lost_heads(const Placing& placing);
+  void announce_listeners(Micros now);  // at the end of each turn
   [[nodiscard]] Micros next_tick() const { return listener_links_.next_tick(); }
 
  private:

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <map>
 
+#include "base/text.h"
 #include "session/client/connections.h"
+#include "session/client/turn_line.h"
 #include "session/quarantine/quarantine.h"
 
 namespace chainring::session {
@@ -16,6 +18,8 @@ constexpr Micros kLastPoll = 200 * kMicrosPerMilli;
 // Of requests that a client sends while it waits. Beyond it, they stay in its socket.
 constexpr size_t kInputWhileBlockedMax = 64 * 1024;
 constexpr int kWaiterProbeSeconds = 10;
+// The memory of a blocking command, and that of each argument beside its text. It includes what the role keeps.
+constexpr size_t kBlockedBytes = 384, kBlockedArgumentBytes = 80;
 
 }  // namespace
 
@@ -26,29 +30,41 @@ void BlockedClients::set_timer(ClientId client, Blocked& blocked, Micros at) {
   if (at != kNever) timers_.insert({at, client});
 }
 
-BlockedClients::Blocked& BlockedClients::add(Client& client, const protocol::CommandSpec& command,
+BlockedClients::Blocked* BlockedClients::add(Client& client, const protocol::CommandSpec& command,
                                              std::span<const std::string_view> args) {
+  size_t bytes = kBlockedBytes;
+  for (const std::string_view arg : args) bytes += kBlockedArgumentBytes + arg.size();
+  if (!connections_.has_room_for(client, bytes)) {
+    connections_.answer_error(client, kNoRoomForState);
+    return nullptr;
+  }
+  connections_.count_state(client, 0, bytes);
   const auto [at, added] = clients_.try_emplace(client.id);
   ASSERT(added, "a client waits in one command at most");
   at->second.command = &command;
+  at->second.bytes = bytes;
   at->second.request = digest_of(args);
   at->second.args.assign(args.begin(), args.end());
   connections_.wait_for_reply(client, {connections_.open_position(client), Awaited::For::blocking});
-  return at->second;
+  return &at->second;
 }
 
 // [waiter-leaves]: a lock should not be granted to a client whose host has died long ago.
 void BlockedClients::wait_for_lock(Client& client, const protocol::CommandSpec& command,
                                    std::span<const std::string_view> args) {
   if (!std::exchange(client.state.probed, true)) env_.transport.probe_after(client.conn, kWaiterProbeSeconds);
-  send_try(client, add(client, command, args));
+  if (Blocked* const blocked = add(client, command, args)) send_try(client, *blocked);
   if (has(client.id)) watch_for_end(client);
 }
 
 // On a guarded connection each try is a transaction, which waits in no line [guarded-connection].
 void BlockedClients::block(Client& client, const protocol::CommandSpec& command, std::span<const std::string_view> args,
                            const protocol::BlockingCall& call) {
-  Blocked& blocked = add(client, command, args);
+  if (call.keys > kKeysMax)
+    return connections_.answer_error(client, concat("ERR a blocking command may name at most ", kKeysMax, " keys"));
+  Blocked* const added = add(client, command, args);
+  if (added == nullptr) return;
+  Blocked& blocked = *added;
   blocked.call = call;
   const bool is_guarded = client.options.guarded && protocol::may_write(command);
   blocked.poll_after = is_guarded || env_.backend.must_poll(command, args) ? kFirstPoll : 0;
@@ -58,14 +74,23 @@ void BlockedClients::block(Client& client, const protocol::CommandSpec& command,
     }
   }
   if (call.timeout != kNever) blocked.until = env_.now.mono + call.timeout;
-  set_timer(client.id, blocked, blocked.until);
+  // The first try sets the timer, so no command times out before it has looked at its keys.
+  if (blocked.is_large() && (!large_.empty() || keys_in_flight_ >= kKeysInFlightMax))
+    return try_soon(client.id, blocked);
   send_try(client, blocked);
+}
+
+void BlockedClients::set_under_way(Blocked& blocked, bool is_under_way) {
+  if (std::exchange(blocked.under_way, is_under_way) == is_under_way || !blocked.is_large()) return;
+  is_under_way ? keys_in_flight_ += blocked.call.keys : keys_in_flight_ -= blocked.call.keys;
 }
 
 void BlockedClients::forget(ClientId client) {
   const auto at = clients_.find(client);
   if (at == clients_.end()) return;
   timers_.erase({at->second.timer, client});
+  set_under_way(at->second, false);
+  if (Client* const found = connections_.find(client)) connections_.count_state(*found, at->second.bytes, 0);
   clients_.erase(at);
 }
 
@@ -73,7 +98,7 @@ void BlockedClients::send_try(Client& client, Blocked& blocked) {
   ASSERT(!blocked.under_way, "one request at a time");
   const RequestDigest blamed = blocked.request;  // a reply may destroy `blocked`
   const Activity activity(blamed);
-  blocked.under_way = true;
+  set_under_way(blocked, true);
   blocked.woken = false;
   set_timer(client.id, blocked, blocked.until);
   const bool looks_up = !blocked.unknown_ids.empty();
@@ -125,7 +150,7 @@ void BlockedClients::on_reply(Client& client, std::string_view reply) {
   ASSERT(blocked.under_way, "a reply answers a request");
   const RequestDigest blamed = blocked.request;
   const Activity activity(blamed);
-  blocked.under_way = false;
+  set_under_way(blocked, false);
   if (blocked.waits_for_lock()) {
     client.arrivals.restart(client.awaited->position, env_.now.mono);  // waiting is no work
     const std::string error = blocked.answer.starts_with('-') ? std::move(blocked.answer) : std::string();
@@ -137,7 +162,7 @@ void BlockedClients::on_reply(Client& client, std::string_view reply) {
     gave_up_.push_back(client.id);
     return finish(client, std::exchange(blocked.answer, {}));
   }
-  if (looked_up || blocked.woken) return trying_.push_back(client.id);
+  if (looked_up || blocked.woken) return try_soon(client.id, blocked);
   if (blocked.poll_after != 0)
     set_timer(client.id, blocked, std::min(blocked.until, env_.now.mono + blocked.poll_after));
   blocked.poll_after = std::min(2 * blocked.poll_after, kLastPoll);
@@ -162,8 +187,12 @@ bool BlockedClients::try_again(ClientId client) {
   const auto at = clients_.find(client);
   if (at == clients_.end()) return false;
   at->second.woken = true;
-  if (!at->second.under_way) trying_.push_back(client);
+  if (!at->second.under_way) try_soon(client, at->second);
   return true;
+}
+
+void BlockedClients::try_soon(ClientId client, Blocked& blocked) {
+  if (!std::exchange(blocked.is_due, true)) (blocked.is_large() ? large_ : trying_).push_back(client);
 }
 
 std::vector<std::string_view> BlockedClients::request_of(ClientId client) const {
@@ -199,50 +228,79 @@ std::vector<ClientId> BlockedClients::oldest_first() const {
   return ids;
 }
 
-// A try that is in flight, or that is repeated anyway, has its own timeout.
-void BlockedClients::fail_waits_for_keys() {
+void BlockedClients::fail_waits(bool (*is_meant)(const Blocked&)) {
   for (const ClientId id : oldest_first()) {
-    const Blocked& blocked = clients_.at(id);
-    if (!blocked.under_way && blocked.poll_after == 0) unblock(id, protocol::errors::kClusterDown);
+    Blocked& blocked = clients_.at(id);
+    if (is_meant(blocked) && !std::exchange(blocked.fails, true)) failing_.push_back(id);
   }
 }
 
+// A try that is in flight, or that is repeated anyway, has its own timeout.
+void BlockedClients::fail_waits_for_keys() {
+  fail_waits([](const Blocked& blocked) { return !blocked.under_way && blocked.poll_after == 0; });
+}
+
 void BlockedClients::fail_waits_for_locks() {
-  for (const ClientId id : oldest_first()) {
-    if (clients_.at(id).waits_for_lock()) unblock(id, protocol::errors::kClusterDown);
-  }
+  fail_waits([](const Blocked& blocked) { return blocked.waits_for_lock(); });
 }
 
 void BlockedClients::try_all_again() {
   for (const ClientId id : oldest_first()) try_again(id);
 }
 
+size_t BlockedClients::cost_of(const Blocked& blocked) {
+  return (blocked.args.size() + 1) * TurnLine::kWordBytes + blocked.bytes;
+}
+
 void BlockedClients::tick(bool writes_paused) {
   for (const ClientId id : std::exchange(gave_up_, {})) env_.backend.stop_waiting(id);
-  std::vector<ClientId> over, again;
-  while (!timers_.empty() && timers_.begin()->first <= env_.now.mono) {
+  end_waits();
+  send_tries(writes_paused);
+}
+
+void BlockedClients::end_waits() {
+  size_t cost = 0;
+  for (; !failing_.empty() && cost < TurnLine::kBudgetBytes; failing_.pop_front()) {
+    const auto at = clients_.find(failing_.front());
+    if (at == clients_.end() || !at->second.fails) continue;  // that command has been answered meanwhile
+    cost += cost_of(at->second);
+    unblock(failing_.front(), protocol::errors::kClusterDown);
+  }
+  while (!timers_.empty() && timers_.begin()->first <= env_.now.mono && cost < TurnLine::kBudgetBytes) {
     const ClientId client = timers_.begin()->second;
     Blocked& blocked = clients_.at(client);
+    cost += cost_of(blocked);
     set_timer(client, blocked, kNever);
-    (blocked.until <= env_.now.mono ? over : again).push_back(client);
+    blocked.until <= env_.now.mono ? unblock(client) : try_again(client);
   }
-  for (const ClientId id : over) unblock(id);
-  for (const ClientId id : again) try_again(id);
-  for (const ClientId id : std::exchange(trying_, {})) {
-    Client* const client = connections_.find_alive(id);
-    if (client == nullptr || !has(id)) continue;  // it has been answered meanwhile
-    Blocked& blocked = clients_.at(id);
-    blocked.woken = true;
-    if (blocked.under_way) continue;  // it may have been named twice
-    if (const Quarantine::Entry* const crash = env_.quarantine.find(blocked.request)) {
-      unblock(id, env_.quarantine.refusal(*crash));
-    } else if (writes_paused && protocol::may_write(*blocked.command)) {
-      set_timer(id, blocked, std::min(blocked.until, env_.now.mono + kLastPoll));
-      watch_for_end(*client);
-    } else {
-      send_try(*client, blocked);
-    }
+}
+
+void BlockedClients::send_tries(bool writes_paused) {
+  size_t cost = 0;
+  for (size_t left = trying_.size(); left > 0 && cost < TurnLine::kBudgetBytes; --left, trying_.pop_front())
+    cost += try_now(trying_.front(), writes_paused);
+  cost = 0;
+  for (size_t left = large_.size(); left > 0 && cost < TurnLine::kBudgetBytes && may_try_large();
+       --left, large_.pop_front())
+    cost += try_now(large_.front(), writes_paused);
+}
+
+size_t BlockedClients::try_now(ClientId id, bool writes_paused) {
+  Client* const client = connections_.find_alive(id);
+  if (client == nullptr || !has(id)) return 0;  // it has been answered meanwhile
+  Blocked& blocked = clients_.at(id);
+  if (!std::exchange(blocked.is_due, false)) return 0;  // its earlier command was meant
+  blocked.woken = true;
+  const size_t cost = cost_of(blocked);
+  if (const Quarantine::Entry* const crash = env_.quarantine.find(blocked.request)) {
+    unblock(id, env_.quarantine.refusal(*crash));
+  } else if (writes_paused && protocol::may_write(*blocked.command)) {
+    set_timer(id, blocked, std::min(blocked.until, env_.now.mono + kLastPoll));
+    watch_for_end(*client);
+  } else {
+    send_try(*client, blocked);
   }
+  return cost;
 }
 
 }  // namespace chainring::session

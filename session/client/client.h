@@ -68,7 +68,7 @@ struct Client {
     std::string name;
 
     void set_name(std::string_view given) {
-      name.assign(given);
+      std::string(given).swap(name);  // frees the memory of a longer name
       guarded = protocol::parse_guard_name(given).has_value();
     }
     [[nodiscard]] std::string_view guard() const { return guarded ? name : std::string_view(); }
@@ -76,6 +76,7 @@ struct Client {
 
   struct {
     bool admitted = false;         // counts against maxclients; false for a client that came while the table was full
+    bool counts_as_tls = false;    // see Limits
     bool asked = false;            // its first request has come
     bool ended = false;            // has closed its sending side
     bool broken = false;           // is gone, but what it has sent still runs [sent-requests-run]
@@ -101,6 +102,7 @@ struct Client {
     size_t part_bytes = 0;            // of replies that are not complete yet, such as those to MGET
     Micros over_soft_since = kNever;  // when its unread replies rose above the soft limit
     uint64_t written_bytes = 0;       // to its output, since it connected
+    size_t state_bytes = 0;           // of its names and its blocking command [state-has-room]
     // Room keeps the rest.
     size_t promised_bytes = 0;    // beside the counted ones: for its requests in flight, and for reserved input
     size_t reserved_bytes = 0;    // its input may grow to this size, and the request in it may begin

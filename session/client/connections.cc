@@ -1,5 +1,6 @@
 #include "session/client/connections.h"
 
+#include "base/settings/client_state.h"
 #include "protocol/error_kind.h"
 
 namespace chainring::session {
@@ -10,8 +11,6 @@ using protocol::CommandId;
 static_assert(sizeof(Client) <= Connections::kClientBytes);
 // About the memory of a request in flight, beside its bytes.
 constexpr size_t kPendingRequestBytes = 384;
-// About the memory of a watched key that has a mark of its own.
-constexpr size_t kWatchedKeyBytes = 128;
 // A client that has to log in is closed when it leaves so many bytes of replies unread.
 constexpr size_t kOutputBeforeLoginMax = size_t{16} * 1024;
 
@@ -36,6 +35,7 @@ void Connections::erase(Client& client) {
   discount(client);
   pipelines_.note_ended(client.replies.head() + client.replies.pending() - client.completed);
   no_touch_.erase(client.id);
+  state_bytes_ -= client.memory.state_bytes;
   by_id_.erase(client.id);
   by_conn_.erase(by_conn_.find(client.conn));
 }
@@ -402,7 +402,18 @@ size_t Connections::unread_bytes(const Client& client) const {
 
 [[gnu::flatten]] size_t Connections::memory_of(const Client& client) const {
   return kClientBytes + env_.transport.input(client.conn).size() + output_memory(client) + client.transaction.bytes() +
-         client.transaction.watched() * kWatchedKeyBytes;
+         client.transaction.watched_bytes();
+}
+
+bool Connections::has_room_for(const Client& client, size_t state_bytes) const {
+  return has_room_for_state(env_.settings.memory_budget(), state_bytes_ + watch_counts_.bytes(),
+                            client.memory.state_bytes + client.transaction.watched_bytes(), state_bytes);
+}
+
+bool Connections::admit_name(Client& client, std::string_view before, std::string_view name) {
+  if (name.size() > before.size() && !has_room_for(client, name.size() - before.size())) return false;
+  count_state(client, before.size(), name.size());
+  return true;
 }
 
 size_t Connections::client_memory() const {

@@ -26,6 +26,8 @@ inline constexpr uint64_t kNewcomerRepliesMax = 16;
 }
 
 inline constexpr std::string_view kLoadingReply = "-LOADING Redis is loading the dataset in memory\r\n";
+inline constexpr std::string_view kNoRoomForState =
+    "OOM this process has too little memory for more watched keys, blocking commands or client names";
 
 class Connections {
  public:
@@ -171,7 +173,8 @@ class Connections {
   void promise(Client& client, size_t input_bytes);  // updates Client::memory.promised_bytes
   [[nodiscard]] size_t bytes_in_flight() const { return client_bytes_ + promised_bytes_; }
   // The part of `bytes` that exceeds what all clients take when they are idle.
-  [[nodiscard]] size_t beyond_idle(size_t bytes) const { return bytes - std::min(bytes, by_id_.size() * kClientBytes); }
+  [[nodiscard]] size_t beyond_idle(size_t bytes) const { return bytes - std::min(bytes, idle_bytes()); }
+  [[nodiscard]] size_t idle_bytes() const { return by_id_.size() * kClientBytes + watch_counts_.bytes(); }
   [[nodiscard]] uint64_t replied_bytes() const { return replied_bytes_; }  // ever; an early reply counts twice
   // The work for all messages so far, as a TurnLine counts it [fan-out-yields].
   [[nodiscard]] uint64_t message_cost() const { return message_cost_; }
@@ -179,6 +182,16 @@ class Connections {
   [[nodiscard]] Counters& counters() { return counters_; }
   [[nodiscard]] RecentLoad& recent() { return recent_; }
   [[nodiscard]] WatchCounts& watch_counts() { return watch_counts_; }
+
+  // ---- Names, watched keys and blocking commands [state-has-room]. A client without room gets kNoRoomForState.
+  [[nodiscard]] bool has_room_for(const Client& client, size_t state_bytes) const;
+  // A name or the blocking command of the client takes `now` bytes instead of `before`.
+  void count_state(Client& client, size_t before, size_t now) {
+    client.memory.state_bytes += now - before;
+    state_bytes_ += now - before;
+  }
+  // Counts a name that replaces `before`. Returns false if there is no room for it.
+  [[nodiscard]] bool admit_name(Client& client, std::string_view before, std::string_view name);
 
  private:
   void count_reply(Client& client, size_t bytes);
@@ -221,6 +234,7 @@ class Connections {
   std::vector<ClientId> resuming_;
   size_t client_bytes_ = 0;
   size_t promised_bytes_ = 0;
+  size_t state_bytes_ = 0;  // without the watched keys
   PipelineQueue pipelines_;
   uint64_t replied_bytes_ = 0;
   uint64_t message_cost_ = 0;

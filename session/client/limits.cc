@@ -1,5 +1,6 @@
 #include "session/client/limits.h"
 
+#include "base/settings/client_state.h"
 #include "session/client/connections.h"
 
 namespace chainring::session {
@@ -14,8 +15,24 @@ constexpr Micros kCheckInterval = kMicrosPerSecond;
 // A smaller maxmemory-clients would close every client, even the one that connects to raise it. Redis has the same
 // lower bound.
 constexpr size_t kClientMemoryLimitMin = size_t{128} * 1024;
+// The memory of an idle connection in all layers, and what TLS adds to it.
+constexpr size_t kConnectionBytes = 2048, kTlsConnectionBytes = size_t{16} * 1024;
 
 }  // namespace
+
+bool Limits::offers_tls() const { return !env_.settings.text(Setting::tls_cert_file).empty(); }
+
+size_t Limits::clients_max() const {
+  const size_t bytes_max = connections_bytes(env_.settings.memory_budget());
+  const size_t free = bytes_max - std::min(bytes_max, admitted_ * kConnectionBytes + with_tls_ * kTlsConnectionBytes);
+  const size_t fitting = admitted_ + free / (kConnectionBytes + (offers_tls() ? kTlsConnectionBytes : 0));
+  return std::min(static_cast<size_t>(env_.settings.number(Setting::maxclients)), fitting);
+}
+
+void Limits::count_as_tls(Client& client, bool is_tls) {
+  if (std::exchange(client.state.counts_as_tls, is_tls)) --with_tls_;
+  if (is_tls) ++with_tls_;
+}
 
 Client* Limits::accept(ConnId conn) {
   if (connections_.by_id().size() >= clients_max() + kUnadmittedMax || env_.transport.is_surplus(conn)) {
@@ -27,14 +44,14 @@ Client* Limits::accept(ConnId conn) {
   Client& client = connections_.add(conn);
   client.state.admitted = admitted_ < clients_max();
   if (client.state.admitted) ++admitted_;
+  count_as_tls(client, client.state.admitted && offers_tls());
   return &client;
 }
 
 bool Limits::admit(Client& client) {
-  if (client.state.admitted) return true;
-  if (admitted_ < clients_max()) {
-    client.state.admitted = true;
-    ++admitted_;
+  if (client.state.admitted || admitted_ < clients_max()) {
+    if (!std::exchange(client.state.admitted, true)) ++admitted_;
+    count_as_tls(client, env_.transport.origin(client.conn).is_tls);
     return true;
   }
   connections_.close_after_replies(client);
@@ -44,6 +61,7 @@ bool Limits::admit(Client& client) {
 
 void Limits::withdraw(Client& client) {
   if (std::exchange(client.state.admitted, false)) --admitted_;
+  count_as_tls(client, false);
 }
 
 std::string_view Limits::turn_away() {
@@ -55,8 +73,10 @@ std::string_view Limits::turn_away() {
 
 Status Limits::health(Now now) const {
   if (admitted_ < clients_max() && now.mono >= full_until_) return {};
-  return {ErrorCode::resource_exhausted,
-          concat(admitted_, " clients are connected, and maxclients is ", clients_max(), ": further ones are refused")};
+  const bool lacks_memory = std::cmp_less(clients_max(), env_.settings.number(Setting::maxclients));
+  return {ErrorCode::resource_exhausted, concat(admitted_, " clients are connected, and ",
+                                                lacks_memory ? "the memory has room for " : "maxclients is ",
+                                                clients_max(), ": further ones are refused")};
 }
 
 void Limits::close_for_its_query(Client& client) {

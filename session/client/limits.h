@@ -27,11 +27,14 @@ class Limits {
 
  private:
   [[nodiscard]] std::string_view turn_away();  // counts a refusal, and returns its error
-  [[nodiscard]] size_t clients_max() const { return static_cast<size_t>(env_.settings.number(Setting::maxclients)); }
+  [[nodiscard]] size_t clients_max() const;    // maxclients, or fewer if memory is short [state-has-room]
+  [[nodiscard]] bool offers_tls() const;
+  void count_as_tls(Client& client, bool is_tls);
 
   const Environment env_;
   Connections& connections_;
   size_t admitted_ = 0;
+  size_t with_tls_ = 0;  // of those. Until its first request, a client counts if it may use TLS.
   Micros full_until_ = 0;
   size_t memory_max_ = 0;  // of all clients, as of the last evict_clients()
   Micros check_at_ = 0;    // next check of idle times and of soft limits

@@ -27,7 +27,7 @@ bool gets_messages(const Client& client) {
 void Room::follow_settings() {
   const int64_t budget = env_.settings.memory_budget().clients;
   half_ = budget == MemoryBudget::kUnlimited ? SIZE_MAX : static_cast<size_t>(budget) / 2;
-  const size_t idle_bytes = is_limited() ? connections_.by_id().size() * Connections::kClientBytes : 0;
+  const size_t idle_bytes = is_limited() ? connections_.idle_bytes() : 0;
   tight_from_ =
       line_.empty() && readers_.empty() && publishers_.empty() && !is_full_of_messages() ? half_ + idle_bytes : 0;
 }

@@ -168,16 +168,15 @@ std::string Transaction::merge(std::string_view reply, const Run& run, const std
   return merged;
 }
 
-void Transaction::watch(const std::vector<std::string>& marks, std::span<const uint64_t> key_hashes, Place place,
-                        WatchCounts& counts) {
+void Transaction::watch(const std::vector<std::string>& marks, std::span<const uint64_t> key_hashes, Place place) {
   marks_.insert(marks_.end(), marks.begin(), marks.end());
   watched_ += key_hashes.size();
-  watched_keys_.add(counts, key_hashes);
+  watched_keys_.add(key_hashes);
   add_place(place, marks.size() > 1);
 }
 
 void Transaction::unwatch() {
-  marks_.clear();
+  marks_ = std::vector<std::string>();
   watched_ = 0;
   watched_keys_ = {};
   watch_lost_ = false;

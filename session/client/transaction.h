@@ -99,9 +99,11 @@ class Transaction {
   // ---- WATCH
   [[nodiscard]] size_t watched() const { return watched_; }                   // a key counts as often as it was named
   [[nodiscard]] size_t watched_keys() const { return watched_keys_.size(); }  // each key counts once
-  // `key_hashes` are those of WatchCounts::hash_of(). Lifetime of `counts`: it outlives the transaction.
-  void watch(const std::vector<std::string>& marks, std::span<const uint64_t> key_hashes, Place place,
-             WatchCounts& counts);
+  [[nodiscard]] size_t watched_bytes() const { return watched_keys_.bytes(); }
+  // Counts the memory for a WATCH that is being sent. Lifetime of `counts`: it outlives the transaction.
+  void reserve_watched(size_t keys, WatchCounts& counts) { watched_keys_.reserve(counts, keys); }
+  // `key_hashes` are those of WatchCounts::hash_of(). REQUIRES: reserve_watched() was called for them.
+  void watch(const std::vector<std::string>& marks, std::span<const uint64_t> key_hashes, Place place);
   // A WATCH has failed. The client may not have noticed, so no transaction may rely on it.
   void lose_watch() { watch_lost_ = true; }
   [[nodiscard]] bool watch_lost() const { return watch_lost_; }

@@ -119,6 +119,8 @@ void getname(CommandContext& call) {
 void setname(CommandContext& call) {
   const std::string error = client_name_error("Client names", call.args[2]);
   if (!error.empty()) return call.reply.error(error);
+  if (!call.clients.connections().admit_name(call.client, call.client.options.name, call.args[2]))
+    return call.reply.error(kNoRoomForState);
   call.client.options.set_name(call.args[2]);
   call.reply.ok();
 }
@@ -130,7 +132,9 @@ void setinfo(CommandContext& call) {
   if (!is_library) return call.reply.error(concat("ERR Unrecognized option '", option, "'"));
   const std::string error = client_name_error(option, value);
   if (!error.empty()) return call.reply.error(error);
-  (*is_library ? call.client.library : call.client.library_version).assign(value);
+  std::string& kept = *is_library ? call.client.library : call.client.library_version;
+  if (!call.clients.connections().admit_name(call.client, kept, value)) return call.reply.error(kNoRoomForState);
+  std::string(value).swap(kept);
   call.reply.ok();
 }
 

@@ -108,6 +108,8 @@ void hello(CommandContext& call) {
         "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> "
         "<pass> option can be used to authenticate the client and select the RESP protocol version at the same time");
   }
+  if (hello->name && !call.clients.connections().admit_name(call.client, call.client.options.name, *hello->name))
+    return call.reply.error(kNoRoomForState);
   if (hello->name) call.client.options.set_name(*hello->name);
   if (hello->version) call.client.options.resp = *hello->version;
   describe_server(call);
@@ -158,6 +160,8 @@ void unsubscribe(CommandContext& call) { call.clients.subscriptions().unsubscrib
 
 void reset(CommandContext& call) {
   Client& client = call.client;
+  call.clients.connections().count_state(client, client.options.name.size(), 0);
+  client.options.set_name({});
   client.options = {};
   call.clients.connections().no_touch().erase(client.id);
   client.transaction = {};

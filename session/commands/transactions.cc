@@ -249,6 +249,8 @@ void Transactions::watch(Client& client, const CommandSpec& command, std::span<c
   if (transaction.watched() + keys > protocol::kWatchedKeysMax) {
     return refuse(concat("ERR a client may watch at most ", protocol::kWatchedKeysMax, " keys"));
   }
+  if (!connections_.has_room_for(client, keys * WatchCounts::kKeyBytes)) return refuse(kNoRoomForState);
+  transaction.reserve_watched(keys, connections_.watch_counts());
   const Ticket ticket{client.id, connections_.open_position(client)};
   std::vector<uint64_t> hashes;
   hashes.reserve(keys);
@@ -270,7 +272,7 @@ void Transactions::on_reply(Client& client, std::string_view reply) {
     std::vector<std::string> marks;
     if (awaited.spans) marks = decode<std::vector<std::string>>(*mark).value_or(std::vector<std::string>());
     if (!awaited.spans) marks.push_back(*std::move(mark));
-    client.transaction.watch(marks, awaited.key_hashes, awaited.keys_place, connections_.watch_counts());
+    client.transaction.watch(marks, awaited.key_hashes, awaited.keys_place);
     return connections_.complete(client, awaited.position, "+OK\r\n");
   }
   client.transaction.lose_watch();

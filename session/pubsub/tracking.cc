@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/settings/client_state.h"
 #include "session/client/connections.h"
 
 namespace chainring::session {
@@ -15,6 +16,12 @@ using Kind = protocol::ChannelKind;
 
 // Of the changes that wait behind one request. Beyond it, the client is told to discard everything.
 constexpr size_t kRepeatedKeysMax = 1024;
+// The memory of a key beside its name, and that of each reader.
+constexpr size_t kTrackedKeyBytes = 128, kReaderBytes = 48;
+// When more calls of forget_keys() are unfinished, all keys are forgotten.
+constexpr size_t kSweepsMax = 16;
+
+size_t tracked_bytes(std::string_view key) { return kTrackedKeyBytes + kReaderBytes + key.size(); }
 
 std::vector<std::string> keys_of(const protocol::CommandSpec& command, std::span<const std::string_view> args) {
   std::vector<size_t> positions;
@@ -57,6 +64,7 @@ void Tracking::begin(Client& client, uint64_t position, Mode mode) {
   std::sort(mode.prefixes.begin(), mode.prefixes.end());
   mode.prefixes.erase(std::unique(mode.prefixes.begin(), mode.prefixes.end()), mode.prefixes.end());
   present = std::move(mode);
+  if (present.broadcasts) broadcasters_.insert(client.id);
   if (present.elsewhere) redirected_.push_back({client.id, present.redirect, false, {}});  // [redirect-closes]
   if (!present.broadcasts) return connections_.complete(client, position, "+OK\r\n");
   subscriptions_.confirm_later({client.id, position}, "+OK\r\n");
@@ -65,7 +73,10 @@ void Tracking::begin(Client& client, uint64_t position, Mode mode) {
 
 // Its entries in keys_ go with the next change of each key.
 void Tracking::stop(Client& client) {
-  clients_.erase(client.id);
+  if (const auto stopped = clients_.extract(client.id)) {
+    for (const auto& [position, request] : stopped.mapped().open) end_reads(client.id, request);
+  }
+  broadcasters_.erase(client.id);
   starting_.erase(client.id);
   subscriptions_.remove_all(client, Kind::prefix);
 }
@@ -76,9 +87,11 @@ bool Tracking::is_broken(const Mode& mode) const {
 
 size_t Tracking::prefixes() const {
   size_t count = 0;
-  for (const auto& [id, client] : clients_) count += client.mode.prefixes.size();
+  for (const ClientId client : broadcasters_) count += clients_.at(client).mode.prefixes.size();
   return count;
 }
+
+size_t Tracking::bytes() const { return keys_.size() * kTrackedKeyBytes + name_bytes_ + items_ * kReaderBytes; }
 
 // CLIENT CACHING counts for one command.
 bool Tracking::caches_reads(ClientId client) {
@@ -102,10 +115,12 @@ void Tracking::note_named(Ticket ticket, const protocol::CommandSpec& command, c
 }
 
 void Tracking::note_read(Ticket ticket, std::string key) {
-  const auto [reader, is_new] = keys_[key].try_emplace(ticket.client, 0);
+  if (!open(ticket).reads.insert(key).second) return;
+  const auto [at, is_new_key] = keys_.try_emplace(std::move(key));
+  name_bytes_ += is_new_key ? at->first.size() : 0;
+  const auto [reader, is_new] = at->second.try_emplace(ticket.client, 0);
   ++reader->second;
   items_ += is_new ? 1 : 0;
-  open(ticket).reads.push_back(std::move(key));
 }
 
 bool Tracking::track_request(Ticket ticket, const protocol::CommandSpec& command,
@@ -193,13 +208,7 @@ void Tracking::tell_behind_reply(Ticket ticket, bool failed) {
   if (find_open(ticket) == nullptr) return;
   const ClientId client = ticket.client;
   Request done = std::move(clients_.at(client).open.extract(ticket.position).mapped());
-  for (const std::string& key : done.reads) {
-    const auto readers = keys_.find(key);
-    if (readers == keys_.end()) continue;
-    const auto reader = readers->second.find(client);
-    if (reader != readers->second.end() && reader->second > 0) --reader->second;
-  }
-  if (keys_.size() > kKeysMax) drop_surplus_key();
+  end_reads(client, done);
   // An earlier head has run the scripts, and is lost.
   const bool unknown = done.runs_scripts && !done.distrusted && !failed;
   if (done.all_changed || unknown) return tell_to_forget(client, nullptr);
@@ -208,9 +217,34 @@ void Tracking::tell_behind_reply(Ticket ticket, bool failed) {
   tell_changes(client, {done.changed.begin(), done.changed.end()});
 }
 
-void Tracking::drop_surplus_key() {
-  const std::string key = keys_.begin()->first;
-  for (const ClientId reader : take_interested(key, 0)) tell_changes(reader, {key});
+void Tracking::end_reads(ClientId client, const Request& request) {
+  size_t added_bytes = 0;
+  for (const std::string& key : request.reads) {
+    added_bytes += tracked_bytes(key);
+    const auto readers = keys_.find(key);
+    if (readers == keys_.end()) continue;
+    const auto reader = readers->second.find(client);
+    if (reader != readers->second.end() && reader->second > 0) --reader->second;
+  }
+  drop_surplus(added_bytes);
+}
+
+// The keys are dropped in turn, so that no name is always the first to go. A request looks at twice as much as it may
+// have added. So its work is bounded, although keys that are being read stay, and the limit may have been lowered.
+void Tracking::drop_surplus(size_t added_bytes) {
+  const size_t bytes_max = forgetful_table_bytes(settings_.memory_budget());
+  const auto has_surplus = [&] { return keys_.size() > kKeysMax || bytes() > bytes_max; };
+  if (added_bytes == 0 || !has_surplus()) return;
+  std::map<ClientId, std::vector<std::string>> told;
+  auto next = keys_.lower_bound(next_surplus_);
+  for (size_t seen = 0, left = keys_.size(); left > 0 && seen < 2 * added_bytes && has_surplus(); --left) {
+    if (next == keys_.end()) next = keys_.begin();
+    const std::string key = next->first;
+    seen += tracked_bytes(key);
+    for (const ClientId reader : take(next++)) told[reader].push_back(key);
+  }
+  next_surplus_ = next == keys_.end() ? std::string() : next->first;
+  for (const auto& [client, keys] : told) tell_to_forget(client, &keys);
 }
 
 // Its own changes are in the order of its requests anyway.
@@ -231,31 +265,32 @@ void Tracking::repeat_behind_requests(ClientId client, Tracker& tracker, const C
 
 // Who is reading the key stays, and is told again behind the reply. A client that has gone over to BCAST mode since it
 // read the key is told by its prefixes. The `spared` client stays too, because it may have read the key after its own
-// change [own-changes-silent].
-std::vector<ClientId> Tracking::take(std::string_view key, Readers& readers, ClientId spared) {
+// change [own-changes-silent]. A key without readers is erased.
+std::vector<ClientId> Tracking::take(Keys::iterator at, ClientId spared) {
+  const std::string& key = at->first;
+  Readers& readers = at->second;
   std::vector<ClientId> told;
   items_ -= std::erase_if(readers, [&](const auto& reader) {
     const auto client = clients_.find(reader.first);
     if (client == clients_.end() || client->second.mode.broadcasts) return true;
     if (reader.first == spared) return false;
     told.push_back(reader.first);
+    if (reader.second == 0) return true;
     for (auto& [position, request] : client->second.open) {
-      const std::vector<std::string>& reads = request.reads;
-      if (std::find(reads.begin(), reads.end(), key) != reads.end()) request.changed.emplace(key);
+      if (request.reads.contains(key)) request.changed.emplace(key);
     }
-    return reader.second == 0;
+    return false;
   });
+  if (!readers.empty()) return told;
+  name_bytes_ -= key.size();
+  keys_.erase(at);
   return told;
 }
 
 // Returns the clients that have the key or are reading it. They have to read it again to be told again.
 std::vector<ClientId> Tracking::take_interested(std::string_view key, ClientId spared) {
-  std::vector<ClientId> told;
-  if (const auto at = keys_.find(key); at != keys_.end()) {
-    told = take(key, at->second, spared);
-    if (at->second.empty()) keys_.erase(at);
-  }
-  return told;
+  const auto at = keys_.find(key);
+  return at == keys_.end() ? std::vector<ClientId>() : take(at, spared);
 }
 
 // The client itself has changed the key, or all keys (nullopt). Returns whether it is told behind the reply to a
@@ -375,8 +410,10 @@ void Tracking::invalidate(const protocol::Invalidated& invalidated) {
   }
   // Thousands of clients may track one prefix, so its keys are collected once for all but the writers [fan-out-yields].
   std::map<std::string_view, std::vector<std::string>> keys_of_prefix;
-  for (auto& [client, tracker] : clients_) {
-    if (tracker.mode.broadcasts) repeat_behind_requests(client, tracker, sorted);
+  for (const ClientId client : broadcasters_) {
+    Tracker& tracker = clients_.at(client);
+    repeat_behind_requests(client, tracker, sorted);
+    connections_.count_deliveries(tracker.mode.prefixes.size(), 0);
     for (const std::string& prefix : tracker.mode.prefixes) {
       if (writers.contains(client)) {
         for (const auto& [key, by] : invalidated.keys) {
@@ -427,14 +464,38 @@ void Tracking::close_redirected() {
   }
 }
 
-void Tracking::forget_keys(const std::function<bool(std::string_view key)>& gone) {
+void Tracking::forget_keys(Gone gone) {
+  if (keys_.empty()) return;
+  const bool is_first = sweeps_.empty();
+  if (sweeps_.size() == kSweepsMax) {
+    sweeps_.clear();
+    gone = [](std::string_view) { return true; };
+  }
+  sweeps_.push_back({std::move(gone)});
+  if (is_first) tick();
+}
+
+// A key that was read at its new head meanwhile may be reported too, which only costs its client one more read.
+void Tracking::tick() {
+  constexpr size_t kBytesPerItem = 256;
+  if (sweeps_.empty()) return;
+  Sweep& sweep = sweeps_.front();
   std::map<ClientId, std::vector<std::string>> told;
-  std::erase_if(keys_, [&](auto& entry) {
-    if (!gone(entry.first)) return false;
-    auto& readers = const_cast<Readers&>(entry.second);
-    for (const ClientId client : take(entry.first, readers)) told[client].push_back(entry.first);
-    return readers.empty();
-  });
+  auto next = keys_.lower_bound(sweep.next);
+  for (size_t items = 0; next != keys_.end() && items < kStepItems;) {
+    const auto at = next++;
+    const size_t weight = 1 + at->first.size() / kBytesPerItem;
+    items += weight;
+    if (!sweep.gone(at->first)) continue;
+    items += weight * at->second.size();
+    const std::string key = at->first;
+    for (const ClientId client : take(at)) told[client].push_back(key);
+  }
+  if (next == keys_.end()) {
+    sweeps_.pop_front();
+  } else {
+    sweep.next = next->first;
+  }
   for (const auto& [client, keys] : told) tell_to_forget(client, &keys);
 }
 

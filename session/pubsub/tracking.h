@@ -7,10 +7,11 @@
 // A client with BCAST reads at any member, also through other connections. It is told when a change is committed, and
 // once more behind each request that names the key and is in flight then [broadcast-after-commit].
 //
-// Thread-safety: none; owned by the Clients. Limits: kKeysMax keys; beyond it, one is told to be forgotten for
-// each that comes.
+// Thread-safety: none; owned by the Clients. Limits: kKeysMax keys, and forgetful_table_bytes(). Beyond them, clients
+// are told to forget other keys for those that come [state-has-room].
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <tuple>
 #include <utility>
@@ -23,6 +24,8 @@ namespace chainring::session {
 class Tracking {
  public:
   static constexpr size_t kKeysMax = 1'000'000;
+  // A turn looks at about so many keys and readers to find those that have to be forgotten [state-in-steps].
+  static constexpr size_t kStepItems = 8192;
   static constexpr std::string_view kNoSuchClient = "ERR The client ID you want redirect to does not exist";
 
   struct Mode {
@@ -37,8 +40,8 @@ class Tracking {
     std::vector<std::string> prefixes;  // sorted, each once
   };
 
-  Tracking(Connections& connections, Subscriptions& subscriptions)
-      : connections_(connections), subscriptions_(subscriptions) {}
+  Tracking(const Settings& settings, Connections& connections, Subscriptions& subscriptions)
+      : settings_(settings), connections_(connections), subscriptions_(subscriptions) {}
 
   // Answers CLIENT TRACKING ON. A client of another process is looked for first: on_found() gets the reply.
   void start(Client& client, Mode mode);
@@ -52,6 +55,7 @@ class Tracking {
   [[nodiscard]] size_t keys() const { return keys_.size(); }
   [[nodiscard]] size_t items() const { return items_; }  // each key counts for each of its readers
   [[nodiscard]] size_t prefixes() const;
+  [[nodiscard]] size_t bytes() const;  // of the keys and their readers
 
   // Note the keys of a request, and return whether its client caches what it reads. REQUIRES: tracks().
   [[nodiscard]] bool track_request(Ticket ticket, const protocol::CommandSpec& command,
@@ -90,11 +94,15 @@ class Tracking {
   // Call it for each new cluster map. Clients forget their keys if the heads cannot know who has read them.
   void follow_map(const protocol::TableMessage& map);
   // Clients are told to forget the cached keys for which `gone` is true, since nobody tells of their changes any more.
-  void forget_keys(const std::function<bool(std::string_view key)>& gone);
+  // If there are many keys, tick() goes on with the rest. So `gone` must stay valid.
+  using Gone = std::function<bool(std::string_view key)>;
+  void forget_keys(Gone gone);
+  void tick();
+  [[nodiscard]] Micros next_tick() const { return sweeps_.empty() ? kNever : 0; }
 
  private:
   struct Request {
-    std::vector<std::string> reads;
+    std::set<std::string, std::less<>> reads;
     std::set<std::string, std::less<>> writes;
     bool writes_all = false;
     bool runs_scripts = false;                   // and nobody has told yet what they read
@@ -109,6 +117,11 @@ class Tracking {
     std::map<uint64_t, Request> open;  // by the position of the request
   };
   using Readers = std::map<ClientId, uint32_t>;  // with the number of their requests that are reading it now
+  using Keys = std::map<std::string, Readers, std::less<>>;
+  struct Sweep {
+    Gone gone;
+    std::string next = {};  // the key at which it goes on
+  };
 
   // What a cluster map says about the places of keys, and about losses.
   using Layout = std::tuple<uint64_t, TableVersion, uint64_t, std::vector<std::string>, std::vector<std::string>>;
@@ -116,26 +129,32 @@ class Tracking {
 
   void note_named(Ticket ticket, const protocol::CommandSpec& command, const std::vector<std::string>& keys);
   static void repeat_behind_requests(ClientId client, Tracker& tracker, const Changes& changes);
-  void drop_surplus_key();
+  void end_reads(ClientId client, const Request& request);
+  void drop_surplus(size_t added_bytes);
   void begin(Client& client, uint64_t position, Mode mode);
   [[nodiscard]] Request& open(Ticket ticket) { return clients_.at(ticket.client).open[ticket.position]; }
   [[nodiscard]] Request* find_open(Ticket ticket);
   [[nodiscard]] bool caches_reads(ClientId client);
   void note_read(Ticket ticket, std::string key);
   void tell_behind_reply(Ticket ticket, bool failed);
-  [[nodiscard]] std::vector<ClientId> take(std::string_view key, Readers& readers, ClientId spared = 0);
+  [[nodiscard]] std::vector<ClientId> take(Keys::iterator at, ClientId spared = 0);
   [[nodiscard]] std::vector<ClientId> take_interested(std::string_view key, ClientId spared);
   [[nodiscard]] bool tells_behind(ClientId client, std::optional<std::string_view> key);
   void tell_changes(ClientId client, std::vector<std::string> keys);
   void tell_to_forget(ClientId client, const std::vector<std::string>* keys);
   void tell_changed(const Client& receiver, bool instead, const std::vector<std::string>* keys);
 
+  const Settings& settings_;
   Connections& connections_;
   Subscriptions& subscriptions_;
   std::unordered_map<ClientId, Tracker> clients_;
   std::map<ClientId, Mode> starting_;  // until on_found()
-  std::map<std::string, Readers, std::less<>> keys_;
+  std::set<ClientId> broadcasters_;    // those of clients_ that have BCAST
+  Keys keys_;
   size_t items_ = 0;
+  size_t name_bytes_ = 0;     // of keys_
+  std::string next_surplus_;  // the key from which on drop_surplus() goes on
+  std::deque<Sweep> sweeps_;
   std::vector<protocol::Redirected> redirected_;
   Layout layout_;
 };

@@ -164,11 +164,14 @@ class RequestPool {
     for (const Outstanding* const request : next) load_ahead(request->bytes.view().data());
   }
   void extend(Outstanding& request, Micros deadline) {
-    by_deadline_.erase(by_deadline_.iterator_to(request));
+    remove(request);
     insert(request, std::max(request.deadline, deadline));
   }
   // The request keeps its bytes until recycle(), so that a crash over its reply can be blamed on it.
-  void remove(Outstanding& request) { by_deadline_.erase(by_deadline_.iterator_to(request)); }
+  void remove(Outstanding& request) {
+    if (&request == last_early_) last_early_ = nullptr;
+    by_deadline_.erase(by_deadline_.iterator_to(request));
+  }
   void recycle(Outstanding& request) {
     request.bytes.clear();
     request.user.reset();
@@ -183,16 +186,24 @@ class RequestPool {
 
  private:
   [[gnu::noinline]] void grow() { free_.push_back(&slab_.emplace_back()); }
-  // Looks from the end: only requests of operations, and those that are routed again, began earlier.
   void insert(Outstanding& request, Micros deadline) {
     request.deadline = deadline;
-    auto behind = by_deadline_.end();
+    if (!by_deadline_.empty() && by_deadline_.back().deadline > deadline) return insert_early(request);
+    by_deadline_.push_back(request);
+  }
+  // Only requests of operations, and those that are routed again, began earlier. One operation may add thousands with
+  // the same deadline, so only the first of them searches for its position [state-in-steps].
+  [[gnu::noinline]] void insert_early(Outstanding& request) {
+    const bool follows = last_early_ != nullptr && last_early_->deadline == request.deadline;
+    auto behind = follows ? std::next(by_deadline_.iterator_to(*last_early_)) : by_deadline_.end();
+    last_early_ = &request;
     while (behind != by_deadline_.begin() && std::prev(behind)->deadline > request.deadline) --behind;
     by_deadline_.insert(behind, request);
   }
 
   std::deque<Outstanding> slab_;
   std::vector<Outstanding*> free_;
+  Outstanding* last_early_ = nullptr;  // of insert_early(), while it is in the list
   boost::intrusive::list<Outstanding, boost::intrusive::member_hook<Outstanding, ListHook, &Outstanding::deadline_hook>>
       by_deadline_;
 };

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "engine/ops.h"
 #include "engine/stream/changes.h"
+#include "protocol/waiter_id.h"
 
 #include <catch2/catch.hpp>
 
@@ -258,6 +259,67 @@ TEST_CASE("KeyWaiters: who claims is called when a pending entry is idle enough,
     world.served(1);
     CHECK(world.waiters.next_call() == kNever);
   }
+}
+
+TEST_CASE("KeyWaiters: a client with many keys leaves room for others", "[state-has-room]") {
+  constexpr int64_t kBudget = 1 << 20;
+  KeyWaiters waiters;
+  waiters.set_budget({.clients = kBudget, .is_strict = true});
+  const auto add = [&](uint64_t client, size_t part, size_t name_bytes) {
+    return waiters.add({kLink, protocol::waiter_id(client, part)},
+                       {static_cast<Slot>(part), 0, ValueType::list, {concat(client, std::string(name_bytes, 'k'))}});
+  };
+  size_t parts = 0;
+  while (parts < 4096 && add(1, parts, 100)) ++parts;
+  CHECK(waiters.bytes() < kBudget * 2 / 3);
+  for (uint64_t client = 2; add(client, 0, 10'000); ++client) REQUIRE(waiters.bytes() < kBudget);
+  CHECK(add(1000, 0, 10));
+  waiters.forget_link(kLink);
+  while (waiters.size() > 0) static_cast<void>(waiters.call(0, [](const auto&, auto) { return uint64_t{0}; }, nullptr));
+  CHECK(waiters.bytes() == 0);
+}
+
+TEST_CASE("KeyWaiters: many waiters are forgotten in steps, but not one that has come again", "[state-in-steps]") {
+  constexpr uint64_t kWaiters = 3 * KeyWaiters::kStepsMax;
+  World world;
+  for (uint64_t id = 1; id <= kWaiters; ++id) world.wait(id, {concat('q', id)});
+  switch (GENERATE(0, 1, 2, 3)) {
+    case 0:
+      world.waiters.forget_link(kLink);
+      break;
+    case 1:
+      world.waiters.forget_slot(kPlace);
+      break;
+    case 2:
+      world.waiters.dismiss_if([](const KeyWaiters::Wish&) { return true; });
+      break;
+    default:
+      for (uint64_t id = 1; id <= kWaiters; ++id) world.waiters.leave({kLink, id}, kPlace);
+  }
+  CHECK(world.waiters.size() >= kWaiters - KeyWaiters::kStepsMax);
+  world.wait(kWaiters, {concat('q', kWaiters)});
+  while (world.waiters.next_call() <= world.now) static_cast<void>(world.call());
+  CHECK(world.waiters.size() == 1);
+  world.set(concat('q', kWaiters), 1);
+  CHECK(world.call() == Called{kWaiters});
+}
+
+TEST_CASE("KeyWaiters: many waiters are called in steps, each once and in their order", "[state-in-steps]") {
+  constexpr uint64_t kWaiters = 3 * KeyWaiters::kStepsMax;
+  const ValueType type = GENERATE(ValueType::list, ValueType::stream);
+  World world;
+  for (uint64_t id = 1; id <= kWaiters; ++id) world.wait(id, {"q"}, type);
+  world.set("q", kWaiters, OpCode::drop);
+  Called all;
+  while (world.waiters.next_call() <= world.now) {
+    const Called called = world.call();
+    REQUIRE(called.size() <= KeyWaiters::kStepsMax);
+    all.insert(all.end(), called.begin(), called.end());
+    if (type != ValueType::stream) continue;
+    for (const uint64_t id : called) world.wait(id, {"q"}, type);  // it has read the entry, and waits for the next
+  }
+  CHECK(all.size() == kWaiters);
+  CHECK(std::ranges::is_sorted(all));
 }
 
 }  // namespace chainring::node

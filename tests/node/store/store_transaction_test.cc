@@ -567,6 +567,15 @@ TEST_CASE("WatchedKeys: keys that were forgotten count as changed", "[all-or-not
   CHECK_FALSE(book.unchanged(0, first, 5));
 }
 
+TEST_CASE("WatchedKeys: little memory holds fewer keys", "[state-has-room]") {
+  constexpr uint64_t kBytes = 1 << 20;
+  WatchedKeys book;
+  book.set_bytes_max(kBytes);
+  for (uint64_t hash = 0; hash < kBytes / 16; ++hash) book.watch(0, hash, 5);
+  CHECK_FALSE(book.unchanged(0, 0, 5));
+  CHECK(book.unchanged(0, kBytes / 16 - kBytes / 128, 5));
+}
+
 TEST_CASE("WatchedKeys: keys that have changed displace no others") {
   WatchedKeys book;
   book.watch(0, 1, 1);
