@@ -1,6 +1,6 @@
 """./dev torture --greedy: nothing fails, but clients ask for more than the links and the memory can take [auto-fits].
 
-Each kind of incident is a Crowd. Its clients know every reply beforehand.
+Each kind of incident is a Crowd, whose clients know every reply beforehand, or a Hoard of hoarders.py.
 """
 
 import asyncio
@@ -17,6 +17,7 @@ import time
 from collections.abc import Callable
 
 import faults
+import hoarders
 from harness import Client, wait_for
 from network import GATEWAY, Network
 from processes import PASSWORD, Cluster
@@ -122,6 +123,7 @@ KINDS = {
     "writing scripts": Crowd(50, counting_scripts),
     "slow readers": Crowd(40, some(GETS, 8), pause=0.06),
     "direct": Crowd(100, some([READ_FEED, GETS[0], SETS[0]], 3), direct=True),
+    **hoarders.KINDS,
 }
 NEIGHBOUR, RENEWER = Crowd(1, small_calls, depth=1, pause=0.01), Crowd(1, renewals, depth=1, pause=0.5)
 
@@ -261,7 +263,9 @@ class Overload:
 
     async def incident(self, kind):
         crowd, began, before = KINDS[kind], time.monotonic(), self.look()
-        visits = {"greedy": Visit(crowd, self.head_of_feed() if crowd.direct else self.router),
+        lost_before = self.lost_leases()
+        visit = hoarders.Hoarding if kind in hoarders.KINDS else Visit
+        visits = {"greedy": visit(crowd, self.head_of_feed() if crowd.direct else self.router),
                   "neighbour": Visit(NEIGHBOUR, self.router), "lock renewer": Visit(RENEWER, self.router)}
         tasks = [asyncio.create_task(visit.run()) for visit in visits.values()]
         peaks = collections.Counter()
@@ -276,6 +280,12 @@ class Overload:
             for what, count in visit.complaints.items():
                 self.violate(f"{kind}: clients ({who}) {what}: {count}")
         self.judge_processes(kind, before, peaks)
+        if lost := self.lost_leases() - lost_before:
+            self.violate(f"{kind}: leases that were lost: {lost}")
+
+    def lost_leases(self):
+        logs = (pathlib.Path(one.log).read_text(errors="replace") for one in self.cluster.role("coordinator"))
+        return sum(log.count("lost its lease") for log in logs)
 
     def judge_processes(self, kind, before, peaks):
         after, again = self.look(), self.look()  # One listing can miss a socket while others close.
