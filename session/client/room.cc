@@ -22,7 +22,7 @@ size_t bytes_of(const Client& client) { return client.memory.counted_bytes + cli
 void Room::follow_settings() {
   const int64_t budget = env_.settings.memory_budget().clients;
   half_ = budget == MemoryBudget::kUnlimited ? SIZE_MAX : static_cast<size_t>(budget) / 2;
-  const size_t idle_bytes = is_limited() ? connections_.by_id().size() * Connections::kClientBytes : 0;
+  const size_t idle_bytes = is_limited() ? connections_.idle_bytes() : 0;
   tight_from_ = line_.empty() && readers_.empty() && !lacks_room_for_replies() ? half_ + idle_bytes : 0;
 }
 
