@@ -70,11 +70,12 @@ bool Glob::matches(std::string_view text, uint64_t steps_max) {
   return read_for(text) && matches_elements(text, steps_max);
 }
 
-std::optional<bool> Glob::try_match(std::string_view text) {
-  if (!read_for(text)) return false;
-  const uint64_t steps_max = steps_ + linear_steps_max(text.size());
-  if (matches_elements(text, steps_max)) return true;
-  return steps_ < steps_max ? std::optional(false) : std::nullopt;
+std::string_view Glob::take_literal(std::string_view& pattern) {
+  const std::string_view literal = pattern.substr(0, pattern.find_first_of("*?[\\"));
+  Glob rest(pattern.substr(literal.size()));
+  if (!rest.unparsed_.empty()) rest.read_element();
+  pattern = rest.unparsed_;
+  return literal;
 }
 
 bool Glob::matches_elements(std::string_view text, uint64_t steps_max) {

@@ -5,7 +5,6 @@
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -30,11 +29,10 @@ class Glob {
 
   // Gives up after `steps_max` steps and then returns false.
   [[nodiscard]] bool matches(std::string_view text, uint64_t steps_max = UINT64_MAX);
-  // Returns nullopt if the answer would take more than linear_steps_max() of the text. Parsing does not count, so the
-  // result is the same in every process.
-  [[nodiscard]] std::optional<bool> try_match(std::string_view text);
   // The cost of the last match: characters compared plus bytes of the pattern parsed for it.
   [[nodiscard]] uint64_t steps() const { return steps_; }
+  // Removes the plain characters at the front of the pattern and the element behind them. Returns the characters.
+  [[nodiscard]] static std::string_view take_literal(std::string_view& pattern);
 
  private:
   using Set = std::bitset<256>;

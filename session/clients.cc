@@ -145,7 +145,7 @@ void Clients::forget(Client& client) {
   blocked_->forget(id);
   room_->forget(id);
   tracking_->stop(client);
-  subscriptions_->forget(client);
+  subscriptions_->requests().forget(client);
   connections_->erase(client);
   env_.backend.client_gone(id);
 }
@@ -259,6 +259,10 @@ void Clients::flush(Now now) {
   room_->follow_settings();
   room_->tick();
   read_ahead_->tick();
+  if (subscriptions_->requests().has_work()) {
+    is_unusual_ = true;
+    subscriptions_->requests().work();
+  }
   resume_all();
   revocations_->review_logins();
   limits_->check_timeouts();
@@ -272,10 +276,11 @@ void Clients::flush(Now now) {
 
 bool Clients::has_work() const {
   return connections_->next_tick() != kNever || !turn_line_.empty() || limits_->has_too_much_memory() ||
-         room_->is_tight();
+         room_->is_tight() || subscriptions_->requests().has_work();
 }
 
 Micros Clients::next_tick() const {
+  if (subscriptions_->requests().has_work()) return 0;
   if (!turn_line_.empty() || (end_by_ != kNever && !winding_up_)) return 0;
   return std::min({connections_->next_tick(), limits_->next_tick(subscriptions_->clients() > 0), pauses_->next_tick(),
                    logins_->next_tick(), judge_->next_tick(), blocked_->next_tick(), sleepers_->next_tick(),

@@ -389,8 +389,9 @@ void Clients::spend(Client& client, size_t cost) {
   if (client.transaction.open() && !acts_at_once(command.id)) return transactions_->queue(client, command, args);
   if (!protocol::takes_keys(command) || command.has(protocol::kBlocking))
     tracking_->note_other_command(client.id, command);
-  if (changes_subscriptions(command) && find_handler(command.id) == nullptr) {  // its confirmation waits
-    return subscriptions_->subscribe(client, command, args);
+  if (changes_subscriptions(command)) {
+    subscriptions_->requests().run(client, command, args);
+    return slow_log_->note_answered_at_once(client.id, args);
   }
   if (command.id == CommandId::client_tracking) return client_tracking(*this, client, args);
   if (command.id == CommandId::debug && args.size() == 3) {
@@ -412,6 +413,7 @@ void Clients::spend(Client& client, size_t cost) {
   const bool is_refused = command.id == CommandId::ping && availability_->is_loading();
   const std::string_view echoed = is_refused ? std::string_view() : echoed_part(client, request);
   if (echoed.empty()) handler(call);
+  if (command.id == CommandId::reset) return subscriptions_->requests().answer(client, scratch_);
   connections_->answer(client, echoed.empty() ? scratch_ : echoed);
   if (scratch_.capacity() > kKeptScratchBytesMax) std::string().swap(scratch_);
   slow_log_->note_answered_at_once(client.id, args);

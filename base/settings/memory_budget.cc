@@ -19,15 +19,19 @@ int64_t automatic_maxmemory(int64_t limit) { return std::max((limit - kNodeBaseB
 // A sixth of the spare memory is not assigned. It is for sparse pages, and for what arrives before a limit takes hold.
 MemoryBudget node_budget(int64_t limit, int64_t data) {
   const int64_t spare = limit - kNodeBaseBytes - data;
-  return {data, part_of(spare, 4), part_of(spare, 6), part_of(spare, 16), part_of(spare, 8), part_of(spare, 6), true};
+  MemoryBudget budget{
+      data, part_of(spare, 4), part_of(spare, 6), part_of(spare, 16), part_of(spare, 8), part_of(spare, 6), true};
+  budget.subscriptions = part_of(data, 2);  // they count as data
+  return budget;
 }
 
-// A quarter of the spare memory is not assigned. It is for sparse pages, and for what arrives before a limit takes
-// hold.
+// The base of the process has room for sparse pages, and for what arrives before a limit takes hold.
 MemoryBudget router_budget(int64_t limit) {
   const int64_t spare = limit - kOtherProcessBaseBytes;
-  return {0,   MemoryBudget::kUnlimited, part_of(spare, 4), part_of(spare, 8), part_of(spare, 8), part_of(spare, 4),
-          true};
+  MemoryBudget budget{
+      0, MemoryBudget::kUnlimited, part_of(spare, 4), part_of(spare, 8), part_of(spare, 8), part_of(spare, 4), true};
+  budget.subscriptions = part_of(spare, 4);
+  return budget;
 }
 
 // The log is in memory twice, and may grow to five times its part until a snapshot is done.
@@ -46,6 +50,7 @@ MemoryBudget coordinator_budget(int64_t limit, bool is_cgroup_limit) {
 MemoryBudget inner_router_budget(int64_t limit) {
   MemoryBudget budget = router_budget(limit + kOtherProcessBaseBytes / 2);
   budget.clients *= 2;
+  budget.subscriptions = part_of(limit, 1);  // the node counts them as its data, and limits them
   budget.free_pages = MemoryBudget::kUnlimited;
   return budget;
 }

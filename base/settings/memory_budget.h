@@ -36,6 +36,8 @@ struct MemoryBudget {
   // Only a coordinator has these two [state-fits].
   int64_t state = kUnlimited;  // locks, stored replies, scripts and users, with their copies
   int64_t log = kUnlimited;    // the entries of the Raft log between two snapshots
+  // The channels, patterns and prefixes of this process's own clients [subscriptions-fit].
+  int64_t subscriptions = kUnlimited;
 
   [[nodiscard]] int64_t one_client() const { return is_strict ? clients : kUnlimited; }
 };

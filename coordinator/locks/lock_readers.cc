@@ -115,7 +115,8 @@ void LockReaders::report() {
     if (std::exchange(broadcast.all_changed, false))
       context_.host.send(link, protocol::FrameType::invalidated, encode(protocol::Invalidated{true, {}}));
     if (const std::optional<uint64_t> version = std::exchange(broadcast.unconfirmed, std::nullopt))
-      context_.host.send(link, protocol::FrameType::listeners_known, encode(protocol::ListenersKnown{*version}));
+      context_.host.send(link, protocol::FrameType::listeners_known,
+                         encode(protocol::ListenersKnown{*version}, context_.host.version().current()));
   }
   std::erase_if(broadcasts_, [](const auto& one) { return one.second.prefixes.empty(); });
 }

@@ -4,9 +4,12 @@
 #include <optional>
 #include <set>
 
+#include "base/release.h"
 #include "base/text.h"
 #include "engine/change/told_changes.h"
-#include "engine/keyspace/scanning.h"
+#include "node/channels/listener_shares.h"
+#include "protocol/channels/pattern_index.h"
+#include "session/client/connections.h"
 #include "session/pubsub/subscriptions.h"
 #include "session/pubsub/tracking.h"
 
@@ -31,10 +34,11 @@ void ChannelBroker::on_frame(Incarnation from, ConnId via, const protocol::Frame
 // A head derives no events while nobody listens, so it cannot tell whether it has left any out [gap-closes].
 void ChannelBroker::on_listeners(Incarnation from, ConnId via, const protocol::Listeners& told) {
   const Listeners::Process before = listeners_.process(from, view_.now.mono);
-  if (told.version < before.version) return;  // it comes late, by an earlier link
-  listeners_.update(from, via, told, view_.now.mono);
-  know(via, told, from);
-  if (before.link == via && !told.whole) return;
+  if (!listeners_.update(from, via, told, view_.now.mono)) return;
+  if (told.goes_on) return tell_known(via, 0);
+  const bool ends_parts = before.list.parts_link == via && !told.whole;
+  know(via, told, from, ends_parts);
+  if (before.link == via && !told.whole && !ends_parts) return;
   if (own_slot()) headed_at_ = view_.now.mono;
   if (listeners_.published_at() >= before.known_at || (told.events != 0 && headed_at_ >= before.known_at)) {
     const TableVersion idle_since = !own_slot() && listeners_.published_at() < headed_at_ ? headed_until_ : 0;
@@ -50,12 +54,21 @@ void ChannelBroker::link_closed(ConnId link) {
   std::erase_if(known_, [link](const Known& known) { return known.link == link; });
 }
 
+// The time for patterns counts for the link or the own client that has brought the request [fan-out-yields].
+Listeners::Audience ChannelBroker::audience(ChannelKind kind, std::string_view channel) {
+  constexpr uint64_t kStepsPerByte = 16;
+  Listeners::Audience audience = listeners_.audience(kind, channel, view_.now.mono);
+  store_.unseen_cost += audience.steps / kStepsPerByte;
+  clients_.connections().count_deliveries(audience.steps / protocol::kStepsPerDelivery, 0);
+  return audience;
+}
+
 int64_t ChannelBroker::listeners(std::string_view channel, bool sharded) {
-  return listeners_.audience(sharded ? ChannelKind::shard : ChannelKind::channel, channel, view_.now.mono).clients;
+  return audience(sharded ? ChannelKind::shard : ChannelKind::channel, channel).clients;
 }
 
 bool ChannelBroker::wants_event(std::string_view channel) {
-  return !listeners_.audience(ChannelKind::channel, channel, view_.now.mono).processes.empty();
+  return !audience(ChannelKind::channel, channel).processes.empty();
 }
 
 std::optional<Slot> ChannelBroker::own_slot() {
@@ -81,8 +94,9 @@ Micros ChannelBroker::free_at(const protocol::Listeners& told, Incarnation from)
 }
 
 // Who hears that a version is known takes all earlier ones for known.
-void ChannelBroker::know(ConnId link, const protocol::Listeners& told, Incarnation from) {
-  Known known{link, told.version, free_at(told, from), needs_of(told)};
+void ChannelBroker::know(ConnId link, const protocol::Listeners& told, Incarnation from, bool ends_parts) {
+  Known known{link, told.version, free_at(told, from), needs_of(told, ends_parts)};
+  if (ends_parts) known.at = std::max(known.at, view_.now.mono + ChannelLeases::kHeldFor);  // for the earlier parts
   for (const Known& earlier : known_) {
     if (earlier.link == link) known.at = std::max(known.at, earlier.at);
   }
@@ -91,10 +105,10 @@ void ChannelBroker::know(ConnId link, const protocol::Listeners& told, Incarnati
 
 // The records that have to be committed before the listeners are in force. Nobody broadcasts the changes that were
 // made before a prefix came, so no read may miss them afterwards [broadcast-after-commit].
-std::vector<ChannelBroker::Record> ChannelBroker::needs_of(const protocol::Listeners& told) {
+std::vector<ChannelBroker::Record> ChannelBroker::needs_of(const protocol::Listeners& told, bool ends_parts) {
   std::vector<Record> needs = {{protocol::kUnshardedSlot, published_after_}};
   const auto is_prefix = [](const auto& name) { return name.kind == ChannelKind::prefix && name.clients > 0; };
-  if (!own_slot() || std::ranges::none_of(told.names, is_prefix)) return needs;
+  if (!own_slot() || !(ends_parts ? listeners_.any_prefix() : std::ranges::any_of(told.names, is_prefix))) return needs;
   Chains& chains = store_.chains();
   for (const auto& [first, last] : view_.table.headed_by(view_.self)) {
     for (Slot slot = first; slot <= last; ++slot) {
@@ -117,22 +131,43 @@ bool ChannelBroker::any_uncommitted(std::span<const Record> records) const {
   return std::ranges::any_of(records, [this](Record record) { return is_uncommitted(record); });
 }
 
+ListenerShares ChannelBroker::shares() const {
+  return listener_shares(store_.memory.max(), store_.memory.stored_bytes(), store_.memory.budget());
+}
+
+void ChannelBroker::tell_known(ConnId link, uint64_t version) {
+  const protocol::ListenersKnown known{version, listeners_.room(shares())};
+  protocol::send_frame(transport_, link, FrameType::listeners_known, known);
+}
+
+// [subscriptions-fit]
+void ChannelBroker::keep_within_memory() {
+  listeners_.sweep();
+  store_.memory.set_listener_bytes(listeners_.bytes());
+  const bool is_overfull = listeners_.bytes() > kListenerBytesAlwaysAllowed && listeners_.is_overfull(shares()) &&
+                           view_.version.current() >= kGrowthVersion;
+  if (std::exchange(is_overfull_, is_overfull) || !is_overfull) return;
+  for (const ConnId link : listeners_.links()) tell_known(link, 0);
+}
+
 void ChannelBroker::confirm_listeners() {
+  if (known_.empty()) return;
+  const bool awaits_room = listeners_.is_sweeping() && listeners_.is_nearly_full(shares());
   const Micros now = view_.now.mono;
   std::set<ConnId> waiting;  // an answer must not pass an earlier one on its link
   for (Known& known : known_) {
-    if (known.at <= now && (waiting.contains(known.link) || any_uncommitted(known.needs)))
+    if (known.at <= now && (awaits_room || waiting.contains(known.link) || any_uncommitted(known.needs)))
       known.at = now + kCommitRecheck;
     if (known.at > now) waiting.insert(known.link);
   }
   std::erase_if(known_, [&](const Known& known) {
-    if (known.at <= now)
-      reply_frames_.send(known.link, FrameType::listeners_known, protocol::ListenersKnown{known.version});
+    if (known.at <= now) tell_known(known.link, known.version);
     return known.at <= now;
   });
 }
 
 Micros ChannelBroker::next_tick() const {
+  if (has_steps()) return 0;
   Micros next = std::min(own_listeners_.next_tick(), deliveries_.next_tick());
   for (const Known& known : known_) next = std::min(next, known.at);
   return next;
@@ -155,7 +190,7 @@ void ChannelBroker::publish(const Execution& request) {
   const Micros now = view_.now.mono;
   const ChannelKind kind = request.command->id == CommandId::spublish ? ChannelKind::shard : ChannelKind::channel;
   const std::string_view channel = request.args[1], text = request.args[2];
-  const Listeners::Audience audience = listeners_.audience(kind, channel, now);
+  const Listeners::Audience audience = this->audience(kind, channel);
   std::string reply = concat(':', audience.clients, "\r\n");
   // [messages-in-line]. This does not depend on the rules, because the router may have others.
   const bool is_in_line = request.slot == protocol::kUnshardedSlot && request.number != 0;
@@ -198,38 +233,7 @@ void ChannelBroker::publish_before(std::span<protocol::SlotMessage> messages, co
 
 void ChannelBroker::run(const Execution& request) {
   if (protocol::publishes(*request.command)) return publish(request);
-  std::string reply;
-  protocol::ReplyWriter writer(reply, request.resp);
-  describe(request, writer);
-  store_.committer.answer(request, 0, std::move(reply));
-}
-
-void ChannelBroker::describe(const Execution& request, protocol::ReplyWriter& reply) const {
-  const CommandId id = request.command->id;
-  const std::span<const std::string_view> args = request.args;
-  const bool sharded = id == CommandId::pubsub_shardchannels || id == CommandId::pubsub_shardnumsub;
-  const ChannelKind kind = sharded ? ChannelKind::shard : ChannelKind::channel;
-  if (id == CommandId::pubsub_numpat) return reply.integer(std::ssize(listeners_.names(ChannelKind::pattern)));
-  if (id == CommandId::pubsub_numsub || id == CommandId::pubsub_shardnumsub) {
-    reply.array(2 * (args.size() - 2));
-    for (const std::string_view channel : args.subspan(2)) {
-      reply.bulk(channel);
-      reply.integer(listeners_.count(kind, channel));
-    }
-    return;
-  }
-  if (args.size() > 3) {
-    return reply.error(
-        concat("ERR unknown subcommand or wrong number of arguments for '", args[1], "'. Try PUBSUB HELP."));
-  }
-  std::vector<std::string_view> names = listeners_.names(kind);
-  if (args.size() == 3) {
-    engine::NameMatcher pattern(args[2]);
-    std::erase_if(names, [&pattern](std::string_view name) { return !pattern.matches(name); });
-    if (pattern.given_up()) return reply.error("ERR the pattern takes too long to match with such long channel names");
-  }
-  reply.array(names.size());
-  for (const std::string_view name : names) reply.bulk(name);
+  queries_.run(request);
 }
 
 void ChannelBroker::keys_changed(Slot slot, std::string_view ops, const Origin& by) {
@@ -275,6 +279,7 @@ void ChannelBroker::tell_invalidations() {
 
 void ChannelBroker::update(ConnId leader) {
   tell_invalidations();
+  queries_.work();
   confirm_listeners();
   if (own_slot()) {
     headed_at_ = view_.now.mono;
@@ -287,9 +292,11 @@ void ChannelBroker::update(ConnId leader) {
     own_listeners_.change(*own, view_.now.mono, free_at(*own, 0));
     own_needs_.emplace_back(own->version, needs_of(*own));
   }
+  keep_within_memory();
   while (!own_needs_.empty() && !any_uncommitted(own_needs_.front().second)) own_needs_.pop_front();
   if (!own_needs_.empty()) own_listeners_.delay(own_needs_.front().first, view_.now.mono + kCommitRecheck);
   if (!own_listeners_.in_use()) return;
+  if (!own_listeners_.is_settled() || is_overfull_) own_listeners_.set_own_room(listeners_.room(shares()));
   const auto link_to = [this](MemberId id) {
     const bool is_absent = view_.table.member(id)->state == protocol::MemberState::absent;
     return is_absent ? kNoConn : members_.link_to(id).value_or(kNoConn);

@@ -16,8 +16,10 @@
 
 #include "engine/audience.h"
 #include "node/channels/channel_leases.h"
+#include "node/channels/channel_queries.h"
 #include "node/channels/deliveries.h"
 #include "node/channels/invalidations.h"
+#include "node/channels/listener_shares.h"
 #include "node/channels/listeners.h"
 #include "node/member/member_links.h"
 #include "node/member/reply_frames.h"
@@ -35,6 +37,7 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
                 MemberLinks& members, session::Clients& clients)
       : view_(view),
         store_(store),
+        transport_(transport),
         reply_frames_(reply_frames),
         members_(members),
         clients_(clients),
@@ -78,7 +81,7 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   // Call it once in a turn, behind Clients::flush(). `leader` is the link to the leading coordinator, or kNoConn.
   void update(ConnId leader);
   [[nodiscard]] bool has_work() const {  // for update()
-    return invalidations_.any_pending() || deliveries_.has_work() ||
+    return invalidations_.any_pending() || deliveries_.has_work() || has_steps() ||
            invalidations_.can_release([this](Record record) { return is_uncommitted(record); });
   }
   [[nodiscard]] Micros next_tick() const;
@@ -95,25 +98,32 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   void on_listeners(Incarnation from, ConnId via, const protocol::Listeners& told);
   void publish(const Execution& request);
   void send_once(const protocol::Published& message, const Listeners::Audience& audience);
-  void describe(const Execution& request, protocol::ReplyWriter& reply) const;  // PUBSUB
-  void know(ConnId link, const protocol::Listeners& told, Incarnation from);
+  [[nodiscard]] Listeners::Audience audience(protocol::ChannelKind kind, std::string_view channel);
+  [[nodiscard]] bool has_steps() const { return listeners_.is_sweeping() || queries_.has_work(); }
+  void know(ConnId link, const protocol::Listeners& told, Incarnation from, bool ends_parts);
+  void tell_known(ConnId link, uint64_t version);
+  [[nodiscard]] ListenerShares shares() const;
+  void keep_within_memory();
   [[nodiscard]] Micros free_at(const protocol::Listeners& told, Incarnation from);
   void confirm_listeners();
-  [[nodiscard]] std::vector<Record> needs_of(const protocol::Listeners& told);
+  [[nodiscard]] std::vector<Record> needs_of(const protocol::Listeners& told, bool ends_parts = false);
   [[nodiscard]] bool is_uncommitted(Record record) const;
   [[nodiscard]] bool any_uncommitted(std::span<const Record> records) const;
   void tell_invalidations();
 
   const NodeView& view_;
   Store& store_;
+  Transport& transport_;
   ReplyFrames& reply_frames_;
   MemberLinks& members_;
   session::Clients& clients_;
   session::ListenerLinks own_listeners_;
   Listeners listeners_;
   Deliveries deliveries_{view_, store_, reply_frames_, listeners_, own_listeners_};
+  ChannelQueries queries_{listeners_, store_};
   Invalidations invalidations_;
   ChannelLeases leases_;
+  bool is_overfull_ = false;  // of listeners, and their processes were told so
   std::vector<Known> known_;  // those of one link in their order
   // The last record of kUnshardedSlot that was uncommitted when a message was published there [messages-in-line].
   Sequence published_after_ = 0;

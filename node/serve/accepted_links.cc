@@ -258,7 +258,7 @@ bool AcceptedLinks::take_requests(ConnId conn, Peer& peer, std::string_view item
       requests_.submit(peer.sender, request);
       peer.batch_taken += request.size;
       const size_t before = std::exchange(unsent, transport_.unsent(conn));
-      peer.share.add_request(request.size);
+      peer.share.add_request(request.size + std::exchange(store_.unseen_cost, 0));
       peer.share.add_reply(std::max(unsent, before) - before);
       if (peer.batch_taken < items.size() && !may_take(conn, peer, unsent)) return false;
     }

@@ -124,7 +124,7 @@ uint64_t MemoryLimit::needed_bytes() const {
   const uint64_t undecided = stored - database_->garbage_bytes() - database_->settled_bytes();
   const uint64_t left_out =
       std::min({undecided + chains_.senders().answer_bytes(), max_ / 2, static_cast<uint64_t>(budget_.transactions)});
-  return stored - left_out + chains_.remembered_bytes() - chains_.backlog().bytes();
+  return stored - left_out + chains_.remembered_bytes() - chains_.backlog().bytes() + listener_bytes_;
 }
 
 uint64_t MemoryLimit::saved_bytes() const { return database_ ? database_->store().reshaper().saved_bytes() : 0; }
@@ -159,7 +159,7 @@ uint64_t MemoryLimit::capacity() const {
   if (max_ == 0 || !evicts()) return UINT64_MAX;
   const uint64_t step = max_ / kRoundParts + 1;
   const uint64_t most = max_ - max_ / kSlackParts;  // unlike target(), it does not change with each kept key
-  const uint64_t room = most - std::min(most, (chains_.senders().bytes() / step + 1) * step);
+  const uint64_t room = most - std::min(most, ((chains_.senders().bytes() + listener_bytes_) / step + 1) * step);
   if (!keeps() || !database_ || room <= step) return room;
   return room - std::min(room - step, database_->store().kept().bytes / step * step);
 }
@@ -320,7 +320,7 @@ void MemoryLimit::check_evicting(Micros now) {
   const bool is_exhausted = need_ == MemoryNeed::refuse && !chains_.learner().has_outdated();
   if (keeps()) {  // [kept-fits]
     const uint64_t of_senders = chains_.senders().bytes() - chains_.senders().answer_bytes();
-    const uint64_t bytes = !is_exhausted ? kept_bytes() + of_senders : max_;
+    const uint64_t bytes = !is_exhausted ? kept_bytes() + of_senders + listener_bytes_ : max_;
     return check_stages(bytes, bytes, now);
   }
   chains_.acknowledgements().set_near_limit(false);

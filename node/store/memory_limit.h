@@ -38,12 +38,15 @@ class MemoryLimit {
   // The database, deduplication tables, records and messages that are kept, and held replies.
   [[nodiscard]] uint64_t used_bytes() const {
     return (database_ ? database_->memory_bytes() : 0) + chains_.remembered_bytes() + chains_.uncommitted_bytes() +
-           committer_.outbox().bytes() + chains_.mailboxes().bytes();
+           committer_.outbox().bytes() + chains_.mailboxes().bytes() + listener_bytes_;
   }
   // The same without what is in flight or about to be freed. This counts under an evicting policy.
   [[nodiscard]] uint64_t level() const {
-    return (database_ ? database_->settled_bytes() : 0) + chains_.remembered_bytes() + surplus_traces_;
+    return (database_ ? database_->settled_bytes() : 0) + chains_.remembered_bytes() + surplus_traces_ +
+           listener_bytes_;
   }
+  // The memory of channels, patterns and prefixes, which counts like data that cannot be evicted [subscriptions-fit].
+  void set_listener_bytes(uint64_t bytes) { listener_bytes_ = bytes; }
   // The traces of moved keys exceed their share of the memory by so much, which counts like data [traces-bounded].
   void set_surplus_traces(uint64_t bytes) { surplus_traces_ = bytes; }
   [[nodiscard]] protocol::StoredBytes stored_bytes() const;
@@ -194,6 +197,7 @@ class MemoryLimit {
   std::string error_{protocol::errors::kOutOfMemory};
   Refused refused_;
   uint64_t surplus_traces_ = 0;
+  uint64_t listener_bytes_ = 0;
   uint64_t level_when_left_ = 0;  // while this member is to return to chains
   TableVersion counted_at_ = 0;
   uint32_t slots_held_ = 0;       // as of counted_at_

@@ -199,6 +199,8 @@ class Store final : private ChainObserver {
   KnownScripts scripts;
   BusySlots busy;
   SlotStatistics statistics;
+  // The work of the last requests that their size does not show, in bytes. Their link takes it [fan-out-yields].
+  size_t unseen_cost = 0;
   ExpiryStop expiry_stop;
   Watches watches{database_, chains_, rules_};
   BlockingCommands blocking{database_};

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/release.h"
 #include "base/time.h"
 
 namespace chainring::protocol {
@@ -40,13 +41,34 @@ struct Listeners {
   bool whole = false;
   uint32_t events = 0;  // the keyspace events that the sender wants (base/settings/keyspace_events.h)
   std::vector<Name> names;
-  void fields(auto& a) { a(version, whole, events, names); }
+  // A whole list may come in parts. Only the first is `whole`, and all but the last say that it goes on
+  // [subscriptions-in-steps].
+  bool goes_on = false;
+  uint64_t sender_bytes = 0;  // the memory that all subscriptions take at the sender
+  void fields(auto& a) {
+    a(version, whole, events, names);
+    if (a.version() >= kGrowthVersion) a(goes_on, sender_bytes);
+  }
 };
 
-// The node or the leader knows of the listeners up to that version.
+// What a node has room for, in bytes [subscriptions-fit].
+struct ListenerRoom {
+  uint64_t for_any = UINT64_MAX;    // further subscriptions of the receiver
+  uint64_t for_small = UINT64_MAX;  // the same for clients that have few
+  uint64_t kept_max =
+      UINT64_MAX;  // the receiver has to close clients until its Listeners::sender_bytes are at most this
+  void fields(auto& a) { a(for_any, for_small, kept_max); }
+};
+
+// The node or the leader knows of the listeners up to that version. Version 0 confirms nothing. It answers a part of a
+// list that goes on, or it only names the room.
 struct ListenersKnown {
   uint64_t version = 0;
-  void fields(auto& a) { a(version); }
+  ListenerRoom room = {};
+  void fields(auto& a) {
+    a(version);
+    if (a.version() >= kGrowthVersion) a(room);
+  }
 };
 
 // For how long a process may carry the messages of a channel by itself, from when it sent the one that got the lease.

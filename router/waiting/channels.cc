@@ -1,5 +1,7 @@
 #include "router/waiting/channels.h"
 
+#include <utility>
+
 #include "base/text.h"
 #include "router/waiting/blocking.h"
 #include "session/pubsub/subscriptions.h"
@@ -80,8 +82,8 @@ void Channels::forget_keys_of_lost_heads(const Placing& placing) {
 }
 
 void Channels::announce_listeners(Micros now) {
-  if (const std::optional<protocol::Listeners> changes = clients_.subscriptions().take_changes()) {
-    listener_links_.change(*changes, now);
+  if (std::optional<protocol::Listeners> changes = clients_.subscriptions().take_changes()) {
+    listener_links_.change(*std::move(changes), now);
   }
   if (!listener_links_.in_use()) return;
   const auto link_to = [this](MemberId member) {

@@ -154,7 +154,9 @@ void readwrite(CommandContext& call) {
 // the right node.
 void asking(CommandContext& call) { call.reply.ok(); }
 
-void unsubscribe(CommandContext& call) { call.clients.subscriptions().unsubscribe(call.client, call.args, call.reply); }
+void unsubscribe(CommandContext& call) {
+  call.clients.subscriptions().requests().unsubscribe_at_once(call.client, call.args, call.reply);
+}
 
 void reset(CommandContext& call) {
   Client& client = call.client;
@@ -163,7 +165,7 @@ void reset(CommandContext& call) {
   client.transaction = {};
   call.clients.monitors().remove(client.id);
   call.clients.tracking().stop(client);
-  call.clients.subscriptions().forget(client);
+  call.clients.subscriptions().requests().forget(client);
   call.clients.logins().log_out(client);
   call.reply.simple("RESET");
 }

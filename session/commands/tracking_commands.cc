@@ -1,6 +1,12 @@
 // CLIENT TRACKING, CACHING, TRACKINGINFO and GETREDIR.
 
+#include <algorithm>
+#include <numeric>
+#include <vector>
+
+#include "protocol/channels/listened.h"
 #include "session/commands/commands.h"
+#include "session/pubsub/subscription_requests.h"
 
 namespace chainring::session {
 namespace {
@@ -59,15 +65,38 @@ std::string refuse_mode(const Mode& mode, const Mode* present) {
     return "ERR You can't switch OPTIN/OPTOUT mode before disabling tracking for this client, and then re-enabling it "
            "with a different mode.";
   }
-  for (size_t i = 0; i < mode.prefixes.size(); ++i) {
-    const std::string& prefix = mode.prefixes[i];
-    if (present != nullptr) {
-      for (const std::string& other : present->prefixes) {
-        if (overlaps(prefix, other)) return overlap(prefix, "an existing", other);
-      }
+  return {};
+}
+
+// The position of the first prefix that overlaps with another of them, or their number.
+size_t first_overlap(const std::vector<std::string>& prefixes) {
+  std::vector<size_t> sorted(prefixes.size());
+  std::iota(sorted.begin(), sorted.end(), size_t{0});
+  std::ranges::sort(sorted, {}, [&](size_t at) { return std::string_view(prefixes[at]); });
+  size_t first = prefixes.size();
+  for (size_t shortest = 0, at = 1; at < sorted.size(); ++at) {
+    if (prefixes[sorted[at]].starts_with(prefixes[sorted[shortest]])) {
+      first = std::min({first, sorted[shortest], sorted[at]});
+    } else {
+      shortest = at;
     }
-    for (size_t j = i + 1; j < mode.prefixes.size(); ++j) {
-      if (overlaps(prefix, mode.prefixes[j])) return overlap(prefix, "another provided", mode.prefixes[j]);
+  }
+  return first;
+}
+
+// Why the client may not add these prefixes to those that it has; empty when it may.
+std::string refuse_prefixes(const std::vector<std::string>& prefixes, const protocol::NameSet& present) {
+  if (prefixes.size() + present.size() > SubscriptionRequests::kNamesMax)
+    return concat("ERR a client may track at most ", SubscriptionRequests::kNamesMax, " prefixes");
+  const size_t first = first_overlap(prefixes);
+  for (size_t i = 0; i < prefixes.size(); ++i) {
+    const std::string& prefix = prefixes[i];
+    const auto longer = present.lower_bound(prefix);
+    const protocol::Listened* other = longer == present.end() ? nullptr : *longer;
+    present.for_each_prefix_of(prefix, [&](const protocol::Listened& shorter) { other = &shorter; });
+    if (other != nullptr && overlaps(prefix, other->name())) return overlap(prefix, "an existing", other->name());
+    for (size_t j = i + 1; i == first && j < prefixes.size(); ++j) {
+      if (overlaps(prefix, prefixes[j])) return overlap(prefix, "another provided", prefixes[j]);
     }
   }
   return {};
@@ -114,8 +143,9 @@ void trackinginfo(CommandContext& call) {
   call.reply.bulk("redirect");
   call.reply.integer(mode == nullptr ? -1 : static_cast<int64_t>(shown.redirect));
   call.reply.bulk("prefixes");
-  call.reply.array(shown.prefixes.size());
-  for (const std::string& prefix : shown.prefixes) call.reply.bulk(prefix);
+  const protocol::NameSet& prefixes = call.clients.subscriptions().names(call.client.id, protocol::ChannelKind::prefix);
+  call.reply.array(prefixes.size());
+  for (const protocol::Listened* const prefix : prefixes) call.reply.bulk(prefix->name());
 }
 
 }  // namespace
@@ -137,10 +167,12 @@ void client_tracking(Clients& clients, Client& client, std::span<const std::stri
   Mode mode;
   std::string error = parse_options(clients, args.subspan(3), mode);
   if (error.empty() && on) error = refuse_mode(mode, clients.tracking().mode(client.id));
+  if (error.empty() && on)
+    error = refuse_prefixes(mode.prefixes, clients.subscriptions().names(client.id, protocol::ChannelKind::prefix));
   if (!error.empty()) return connections.answer_error(client, error);
   if (on) return clients.tracking().start(client, std::move(mode));
   clients.tracking().stop(client);
-  connections.answer(client, "+OK\r\n");
+  clients.subscriptions().requests().answer(client, "+OK\r\n");
 }
 
 }  // namespace chainring::session

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "base/release.h"
 #include "session/quarantine/request_digest.h"
 
 namespace chainring::session {
@@ -56,7 +57,7 @@ std::optional<protocol::Published> ListenerLinks::on_frame(ConnId link, const pr
   }
   if (broadcasts_.on_frame(link, frame)) return std::nullopt;
   if (frame.type == FrameType::listeners_known) {
-    if (const auto known = frame.read<protocol::ListenersKnown>()) on_known(link, known->version);
+    if (const auto known = frame.read<protocol::ListenersKnown>()) on_known(link, *known);
   } else if (frame.type == FrameType::listeners_missed) {
     if (const auto missed = frame.read<protocol::ListenersMissed>()) on_missed(link, *missed);
   } else if (frame.type == FrameType::delivered_wanted) {
@@ -98,14 +99,32 @@ void ListenerLinks::send_confirmations(Micros now) {
 
 // ---- what the nodes know
 
-void ListenerLinks::tell(ConnId link, const protocol::Listeners& told) {
-  if (link != kNoConn) protocol::send_frame(transport_, link, protocol::FrameType::listeners, told);
+// [subscriptions-in-steps]. A node of release 0.6.0 needs the list in one frame.
+void ListenerLinks::send_list(Node& node) {
+  const bool takes_parts = transport_.version().current() >= kGrowthVersion;
+  while (node.listed && node.unanswered_parts < kUnansweredPartsMax) {
+    const protocol::Listeners part = subscriptions_.list(*node.listed, takes_parts ? kPartBytes : SIZE_MAX);
+    protocol::send_frame(transport_, node.link, protocol::FrameType::listeners, part);
+    ++node.unanswered_parts;
+    if (!part.goes_on) node.listed.reset();
+  }
 }
 
-void ListenerLinks::change(const protocol::Listeners& changes, Micros now, Micros known_here) {
+void ListenerLinks::set_own_room(const protocol::ListenerRoom& room) {
+  own_room_ = room;
+  subscriptions_.shrink_to(room.kept_max);
+}
+
+// A change that follows a part of the whole list is a part too. Later parts have the later state of their names.
+void ListenerLinks::change(protocol::Listeners changes, Micros now, Micros known_here) {
   version_ = changes.version;
   if (known_here > now) known_here_.emplace_back(changes.version, known_here);
-  for (const auto& [id, node] : nodes_) tell(node.link, changes);
+  for (auto& [id, node] : nodes_) {
+    if (node.link == kNoConn) continue;
+    changes.goes_on = node.listed.has_value();
+    if (changes.goes_on) ++node.unanswered_parts;
+    protocol::send_frame(transport_, node.link, protocol::FrameType::listeners, changes);
+  }
   broadcasts_.change(changes, now);
 }
 
@@ -116,10 +135,16 @@ void ListenerLinks::delay(uint64_t version, Micros until) {
 }
 
 // The node has said before whether it has missed anything.
-void ListenerLinks::on_known(ConnId link, uint64_t version) {
+void ListenerLinks::on_known(ConnId link, const protocol::ListenersKnown& known) {
+  subscriptions_.shrink_to(known.room.kept_max);
   for (auto& [id, node] : nodes_) {
     if (node.link != link) continue;
-    node.known = std::max(node.known, version);
+    node.room = known.room;
+    if (known.version == 0) {
+      node.unanswered_parts -= std::min<size_t>(node.unanswered_parts, 1);
+      continue;
+    }
+    node.known = std::max(node.known, known.version);
     node.has_answered = true;
     node.may_have_missed = node.is_given_up = false;
   }
@@ -144,6 +169,7 @@ void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
     nodes_.try_emplace(kNoMember, Node{.answered_at = now, .needed_at = now, .heads = true});
   for (auto& [id, node] : nodes_) {
     if (id != kNoMember) follow_link(node, link_to(id), now);
+    send_list(node);
     check_for_gap(node, now);
     if (node.known < settled_) continue;
     node.informed_in = map_version_;
@@ -172,10 +198,13 @@ void ListenerLinks::follow_link(Node& node, ConnId link, Micros now) {
   if (link != kNoConn && node.link != kNoConn && transport_.output(node.link) != nullptr) return;
   node.has_answered = false;
   node.link = kNoConn;
+  node.room = {};
+  node.listed.reset();
   if (link == kNoConn) return;
   if (std::exchange(node.was_told, true)) change(subscriptions_.next_version(), now);
   node.link = link;
-  tell(link, subscriptions_.all());
+  node.listed.emplace();
+  node.unanswered_parts = 0;
 }
 
 void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self, Micros now) {
@@ -284,7 +313,10 @@ void ListenerLinks::settle(Micros now) {
     due_at_ = std::min(due_at_, known_here_.front().second);
   }
   known = std::min(known, broadcasts_.confirmable(now));
+  protocol::ListenerRoom room = own_room_;
   for (const auto& [id, node] : nodes_) {
+    room.for_any = std::min(room.for_any, node.room.for_any);
+    room.for_small = std::min(room.for_small, node.room.for_small);
     const bool is_needed = node.link != kNoConn || (node.heads && !node.is_given_up);
     const bool may_return = node.is_live && node.is_in_chain && now < node.answered_at + kPatience;
     if (is_needed || may_return) known = std::min(known, node.known);
@@ -292,7 +324,7 @@ void ListenerLinks::settle(Micros now) {
   }
   if (known <= settled_) return;
   settled_ = known;
-  subscriptions_.known(known);
+  subscriptions_.known(known, room);
 }
 
 }  // namespace chainring::session

@@ -6,7 +6,9 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
+#include "protocol/channels/name_table.h"
 #include "protocol/wire/delivery_messages.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/messages.h"
@@ -23,16 +25,22 @@ class ListenerLinks {
   static constexpr Micros kCutOffTimeouts = 2;
   // A process that is full of messages says so to all nodes at this interval [messages-wait].
   static constexpr Micros kFullInterval = 100 * kMicrosPerMilli;
+  // The size of one part of a whole list, and how many frames of the list a node may leave unanswered.
+  static constexpr size_t kPartBytes = 64 << 10;
+  static constexpr size_t kUnansweredPartsMax = 4;
 
   ListenerLinks(Subscriptions& subscriptions, Tracking& tracking, Transport& transport)
       : subscriptions_(subscriptions), transport_(transport), broadcasts_(subscriptions, tracking, transport) {}
 
   // Tells what Subscriptions::take_changes() has returned. The changes are in force at `known_here` at the earliest.
-  void change(const protocol::Listeners& changes, Micros now, Micros known_here = 0);
+  void change(protocol::Listeners changes, Micros now, Micros known_here = 0);
   // The changes from `version` on are not in force before `until`.
   void delay(uint64_t version, Micros until);
+  // A node tells this of its own room, which comes by no link [subscriptions-fit].
+  void set_own_room(const protocol::ListenerRoom& room);
   // Whether there was any change. Before that, update() has nothing to do.
   [[nodiscard]] bool in_use() const { return version_ != 0; }
+  [[nodiscard]] bool is_settled() const { return settled_ == version_; }  // all changes are in force
   // Call it once in a turn, after change() and on_frame(). `self` is kNoMember at a router. `link_to` returns kNoConn
   // while the link to that member is down, and `leader` is kNoConn while the link to the leading coordinator is.
   void update(const protocol::TableMessage& map, MemberId self, const std::function<ConnId(MemberId)>& link_to,
@@ -68,10 +76,14 @@ class ListenerLinks {
     // The last cluster map under which it knew of all confirmed subscriptions, and their version at that time.
     TableVersion informed_in = 0;
     uint64_t informed_of = 0;
+    // These three are about the present link.
+    protocol::ListenerRoom room = {};
+    std::optional<protocol::NameTable::Cursor> listed = {};  // while the whole list is being sent
+    size_t unanswered_parts = 0;
   };
 
-  void tell(ConnId link, const protocol::Listeners& told);
-  void on_known(ConnId link, uint64_t version);
+  void send_list(Node& node);
+  void on_known(ConnId link, const protocol::ListenersKnown& known);
   void on_missed(ConnId link, const protocol::ListenersMissed& missed);
   void follow_link(Node& node, ConnId link, Micros now);
   void follow_map(const protocol::TableMessage& map, MemberId self, Micros now);
@@ -87,6 +99,7 @@ class ListenerLinks {
   Transport& transport_;
   BroadcastSources broadcasts_;
   std::map<MemberId, Node> nodes_;
+  protocol::ListenerRoom own_room_;
   uint64_t version_ = 0;
   uint64_t settled_ = 0;
   std::deque<std::pair<uint64_t, Micros>> known_here_;  // versions, and from when on they are in force here

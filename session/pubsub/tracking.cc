@@ -1,8 +1,9 @@
 #include "session/pubsub/tracking.h"
 
 #include <algorithm>
-#include <iterator>
+#include <functional>
 
+#include "protocol/channels/listened.h"
 #include "session/client/connections.h"
 
 namespace chainring::session {
@@ -50,16 +51,15 @@ void Tracking::on_found(Client& client, std::string_view reply) {
 
 // A client with prefixes waits until all nodes know them, like a subscriber. Its next reads must not run before that.
 void Tracking::begin(Client& client, uint64_t position, Mode mode) {
+  std::function<void(Client&)> on_refusal;
+  if (!tracks(client.id)) on_refusal = [this](Client& refused) { stop(refused); };
   Mode& present = clients_[client.id].mode;
   if (mode.broadcasts && mode.prefixes.empty()) mode.prefixes.emplace_back();
-  for (const std::string& prefix : mode.prefixes) subscriptions_.add(client, Kind::prefix, prefix);
-  mode.prefixes.insert(mode.prefixes.end(), present.prefixes.begin(), present.prefixes.end());
-  std::sort(mode.prefixes.begin(), mode.prefixes.end());
-  mode.prefixes.erase(std::unique(mode.prefixes.begin(), mode.prefixes.end()), mode.prefixes.end());
+  const std::vector<std::string> prefixes = std::exchange(mode.prefixes, {});
   present = std::move(mode);
   if (present.elsewhere) redirected_.push_back({client.id, present.redirect, false, {}});  // [redirect-closes]
   if (!present.broadcasts) return connections_.complete(client, position, "+OK\r\n");
-  subscriptions_.confirm_later({client.id, position}, "+OK\r\n");
+  subscriptions_.requests().add_prefixes(client, position, prefixes, std::move(on_refusal));
   connections_.hold(client, HoldReason::order);
 }
 
@@ -67,7 +67,7 @@ void Tracking::begin(Client& client, uint64_t position, Mode mode) {
 void Tracking::stop(Client& client) {
   clients_.erase(client.id);
   starting_.erase(client.id);
-  subscriptions_.remove_all(client, Kind::prefix);
+  subscriptions_.requests().end_all(client, Kind::prefix);
 }
 
 bool Tracking::is_broken(const Mode& mode) const {
@@ -76,7 +76,7 @@ bool Tracking::is_broken(const Mode& mode) const {
 
 size_t Tracking::prefixes() const {
   size_t count = 0;
-  for (const auto& [id, client] : clients_) count += client.mode.prefixes.size();
+  for (const auto& [id, client] : clients_) count += subscriptions_.count(id, Kind::prefix);
   return count;
 }
 
@@ -283,12 +283,13 @@ void Tracking::tell_changes(ClientId client, std::vector<std::string> keys) {
   }
   std::sort(keys.begin(), keys.end());
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
-  for (const std::string& prefix : mode.prefixes) {
-    std::vector<std::string> fitting;
-    std::copy_if(keys.begin(), keys.end(), std::back_inserter(fitting),
-                 [&prefix](const std::string& key) { return key.starts_with(prefix); });
-    if (!fitting.empty()) tell_to_forget(client, &fitting);
+  std::map<std::string_view, std::vector<std::string>> of_prefix;
+  for (const std::string& key : keys) {
+    subscriptions_.names(client, Kind::prefix).for_each_prefix_of(key, [&](const protocol::Listened& prefix) {
+      of_prefix[prefix.name()].push_back(key);
+    });
   }
+  for (const auto& [prefix, fitting] : of_prefix) tell_to_forget(client, &fitting);
 }
 
 // `keys` is nullptr for all keys.
@@ -362,7 +363,6 @@ void Tracking::follow_map(const protocol::TableMessage& map) {
 void Tracking::invalidate(const protocol::Invalidated& invalidated) {
   if (invalidated.all) return discard_all(Whose::all);
   std::map<ClientId, std::vector<std::string>> told;
-  std::set<ClientId> writers;
   Changes sorted;
   for (const protocol::Invalidated::Key& changed : invalidated.keys) {
     const ClientId spared = ignores_own_changes(changed.by) ? changed.by : 0;
@@ -370,32 +370,44 @@ void Tracking::invalidate(const protocol::Invalidated& invalidated) {
       if (client == changed.by && tells_behind(client, changed.key)) continue;
       told[client].emplace_back(changed.key);
     }
-    writers.insert(changed.by);
     sorted.emplace(changed.key, changed.by);
   }
-  // Thousands of clients may track one prefix, so its keys are collected once for all but the writers [fan-out-yields].
-  std::map<std::string_view, std::vector<std::string>> keys_of_prefix;
   for (auto& [client, tracker] : clients_) {
     if (tracker.mode.broadcasts) repeat_behind_requests(client, tracker, sorted);
-    for (const std::string& prefix : tracker.mode.prefixes) {
-      if (writers.contains(client)) {
-        for (const auto& [key, by] : invalidated.keys) {
-          if (key.starts_with(prefix) && (by != client || !(ignores_own_changes(by) || tells_behind(by, key))))
-            told[client].emplace_back(key);
-        }
+  }
+  tell_by_prefix(invalidated, sorted, told);
+  for (const auto& [client, keys] : told) tell_changes(client, keys);
+}
+
+// Thousands of clients may track one prefix, so its keys are collected once for all but the writers [fan-out-yields].
+// What these have to be told is added to `told`.
+void Tracking::tell_by_prefix(const protocol::Invalidated& invalidated, const Changes& sorted,
+                              std::map<ClientId, std::vector<std::string>>& told) {
+  const protocol::NameSet& prefixes = subscriptions_.sets().table().names(Kind::prefix);
+  if (prefixes.empty()) return;
+  std::set<ClientId> writers;
+  for (const auto& [key, by] : invalidated.keys) writers.insert(by);
+  std::map<std::string_view, std::vector<std::string>> keys_of_prefix;
+  for (const Changes::value_type& change : sorted) {
+    prefixes.for_each_prefix_of(change.first, [&](const protocol::Listened& prefix) {
+      keys_of_prefix[prefix.name()].emplace_back(change.first);
+    });
+  }
+  for (const auto& [name, keys] : keys_of_prefix) {
+    const protocol::Listened& prefix = *prefixes.find(name);
+    for (const auto& [client, since] : prefix.holders()) {
+      if (!subscriptions_.sets().goes_on(client, prefix)) continue;
+      if (!writers.contains(client)) {
+        connections_.count_deliveries(keys.size(), 0);
+        tell_to_forget(client, &keys);
         continue;
       }
-      const auto fits = [&](auto at) { return at != sorted.end() && at->first.starts_with(prefix); };
-      auto at = sorted.lower_bound(prefix);
-      if (!fits(at)) continue;
-      const auto [collected, is_new] = keys_of_prefix.try_emplace(prefix);
-      std::vector<std::string>& keys = collected->second;
-      for (; is_new && fits(at); ++at) keys.emplace_back(at->first);
-      connections_.count_deliveries(keys.size(), 0);
-      tell_to_forget(client, &keys);
+      for (const auto& [key, by] : invalidated.keys) {
+        if (key.starts_with(name) && (by != client || !(ignores_own_changes(by) || tells_behind(by, key))))
+          told[client].emplace_back(key);
+      }
     }
   }
-  for (const auto& [client, keys] : told) tell_changes(client, keys);
 }
 
 void Tracking::redirect_is_broken(const protocol::Redirected& redirected) {

@@ -34,7 +34,7 @@ class Tracking {
     ClientId redirect = 0;              // who is told instead; 0: the client itself
     bool elsewhere = false;             // that is a client of another process,
     bool broken = false;                // which was not found
-    std::vector<std::string> prefixes;  // sorted, each once
+    std::vector<std::string> prefixes;  // only for start(); the Subscriptions keep them
   };
 
   Tracking(Connections& connections, Subscriptions& subscriptions)
@@ -116,6 +116,8 @@ class Tracking {
 
   void note_named(Ticket ticket, const protocol::CommandSpec& command, const std::vector<std::string>& keys);
   static void repeat_behind_requests(ClientId client, Tracker& tracker, const Changes& changes);
+  void tell_by_prefix(const protocol::Invalidated& invalidated, const Changes& sorted,
+                      std::map<ClientId, std::vector<std::string>>& told);
   void drop_surplus_key();
   void begin(Client& client, uint64_t position, Mode mode);
   [[nodiscard]] Request& open(Ticket ticket) { return clients_.at(ticket.client).open[ticket.position]; }

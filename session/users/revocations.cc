@@ -116,8 +116,8 @@ bool Revocations::may_listen(const Client& client) const {
       {Subscriptions::Kind::pattern, "PSUBSCRIBE"},
       {Subscriptions::Kind::shard, "SSUBSCRIBE"}};
   for (const auto& [kind, command] : kCommands) {
-    for (const std::string& name : subscriptions_.names(client.id, kind)) {
-      if (!may_send(client, std::array<std::string_view, 2>{command, name})) return false;
+    for (const protocol::Listened* const listened : subscriptions_.names(client.id, kind)) {
+      if (!may_send(client, std::array<std::string_view, 2>{command, listened->name()})) return false;
     }
   }
   return true;
@@ -128,7 +128,8 @@ bool Revocations::may_track(const Client& client) const {
   if (mode == nullptr) return true;
   std::vector<std::string_view> args = {"CLIENT", "TRACKING", "ON"};
   if (mode->broadcasts) args.emplace_back("BCAST");
-  for (const std::string& prefix : mode->prefixes) args.insert(args.end(), {"PREFIX", prefix});
+  for (const protocol::Listened* const prefix : subscriptions_.names(client.id, Subscriptions::Kind::prefix))
+    args.insert(args.end(), {"PREFIX", prefix->name()});
   return may_send(client, args);
 }
 

@@ -259,8 +259,7 @@ void Rig::take_frames(Peer& peer) {
       reader(cut);
       peer.cuts.emplace_back(cut.number, peer.request_frames);
     } else if (frame.type == protocol::FrameType::listeners && peer.conn == leader()) {
-      protocol::Listeners prefixes;
-      reader(prefixes);
+      const protocol::Listeners prefixes = frame.read<protocol::Listeners>().value();
       if (leader_answers)
         send_frame(peer.conn, protocol::FrameType::listeners_known, protocol::ListenersKnown{prefixes.version});
     } else if (frame.type == protocol::FrameType::backup_request) {

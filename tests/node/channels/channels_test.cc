@@ -60,7 +60,7 @@ TEST_CASE("Node: a router gets a message for which its pattern takes too long, b
   scene.serve({kSelf});
   const ConnId router = scene.router(0xa1);
   const ConnId client = scene.client();
-  listen(scene, router, ChannelKind::pattern, concat('*', std::string(100, 'a'), "b*"), 1, true);
+  listen(scene, router, ChannelKind::pattern, concat('*', std::string(100, 'a'), "?b*"), 1, true);
   const std::string channel(1000, 'a');
   CHECK(scene.say(client, concat("PUBLISH ", channel, " x")).empty());
   CHECK(messages(scene, router) == Said{channel + " x"});

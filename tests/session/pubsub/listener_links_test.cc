@@ -36,7 +36,7 @@ struct Subscribed {
     pass(0);
   }
   void hear(protocol::FrameType type, const auto& message) {
-    links.on_frame(link, {type, encode(message), 0, kWireVersion});
+    links.on_frame(link, {type, encode(message, kWireVersion), 0, kWireVersion});
     pass(0);
   }
   bool gets(protocol::MessageHead head, Slot slot = protocol::slot_of("a"), bool is_overdue = false) {
@@ -125,8 +125,8 @@ TEST_CASE_METHOD(Subscribed, "ListenerLinks: a node may have been a head in the 
     skip_to(2);
     const ConnId second = rig.connect();
     links.update(map, kNoMember, [&](MemberId id) { return id == 1 ? link : second; }, kNoConn, now);
-    links.on_frame(second,
-                   {protocol::FrameType::listeners_known, encode(protocol::ListenersKnown{1}), 0, kWireVersion});
+    links.on_frame(second, {protocol::FrameType::listeners_known, encode(protocol::ListenersKnown{1}, kWireVersion), 0,
+                            kWireVersion});
     CHECK(links.nodes_in_doubt().empty());
     CHECK_FALSE(is_closed());
   }

@@ -78,7 +78,7 @@ TEST_CASE("Clients: patterns and sharded channels have messages of their own") {
 TEST_CASE("Clients: a pattern that takes too long to match closes only its own subscribers", "[gap-closes]") {
   Rig rig;
   const ConnId costly = rig.connect(), ordinary = rig.connect();
-  ask_and_confirm(rig, costly, concat("PSUBSCRIBE *", std::string(100, 'a'), "b*"));
+  ask_and_confirm(rig, costly, concat("PSUBSCRIBE *", std::string(100, 'a'), "?b*"));
   ask_and_confirm(rig, ordinary, "PSUBSCRIBE *ab*");
   const std::string channel = std::string(1000, 'a') + "b";
   CHECK(rig.clients.subscriptions().deliver(message_of(channel, "x")) == 1);
