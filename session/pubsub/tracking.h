@@ -37,7 +37,7 @@ class Tracking {
     ClientId redirect = 0;              // who is told instead; 0: the client itself
     bool elsewhere = false;             // that is a client of another process,
     bool broken = false;                // which was not found
-    std::vector<std::string> prefixes;  // sorted, each once
+    std::vector<std::string> prefixes;  // only for start(); the Subscriptions keep them
   };
 
   Tracking(const Settings& settings, Connections& connections, Subscriptions& subscriptions)
@@ -131,6 +131,8 @@ class Tracking {
   static void repeat_behind_requests(ClientId client, Tracker& tracker, const Changes& changes);
   void end_reads(ClientId client, const Request& request);
   void drop_surplus(size_t added_bytes);
+  void tell_by_prefix(const protocol::Invalidated& invalidated, const Changes& sorted,
+                      std::map<ClientId, std::vector<std::string>>& told);
   void begin(Client& client, uint64_t position, Mode mode);
   [[nodiscard]] Request& open(Ticket ticket) { return clients_.at(ticket.client).open[ticket.position]; }
   [[nodiscard]] Request* find_open(Ticket ticket);

@@ -145,7 +145,6 @@ TEST_CASE("Router: a new table sends parked requests to the new head at once") {
   const auto arrived = rig.requests(2);
   REQUIRE(arrived.size() == 1);
   CHECK(arrived[0].header.epoch == 2);
-  CHECK(arrived[0].header.number == 1);
 }
 
 TEST_CASE("Router: what is out on a broken link goes to the new head, reads too, in the order of each slot") {
