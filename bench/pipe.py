@@ -8,6 +8,7 @@ import contextlib
 import functools
 import itertools
 import os
+import resource
 import tempfile
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -19,19 +20,21 @@ from distance import apart
 from harness import BINARY, Client, wait_for
 from manual import add_write_option, write_parts
 from network import Host, Network
-from pipelines import DATA_BYTES, SmallClient, offer, pipeline
+from pipelines import DATA_BYTES, SmallClient, offer, pipeline, reconnect
 from processes import Server, ShippedHostCluster
 from results import quantile
 from slices import Figures, Rounds, alternate
 from tables import OURS, markdown, number, with_legend
 from zones import connect, enter_namespaces
 
-PARTS = ("loopback", "neighbour", "overload", "distance")
+PARTS = ("loopback", "crowd", "neighbour", "overload", "distance")
 SMALL, LARGE = 64, 100_000  # bytes of a value
 BULK_REQUESTS = {SMALL: 80_000, LARGE: 600}
 LINK_KBIT, LINK_QUEUE_MS = 1_000_000, 5
 LINK_REQUESTS = 1000
 OVERLOAD_FACTOR, OVERLOAD_CLIENTS, OVERLOAD_SECONDS = 3, 50, 3.5
+CROWD_CLIENTS, CROWD_DEPTH, CROWD_PATIENCE_SECONDS, CROWD_SECONDS = 3000, 300, 0.5, 2
+FEW_CLIENTS = 20  # They use the whole capacity, and none of them waits for long.
 USUAL_MS, USUAL_CALLS = 10, 20  # Latency is usual again when so many calls in a row are so quick.
 PATIENCE_SECONDS = 60
 
@@ -43,9 +46,9 @@ def bulk(verb: str, value_bytes: int, count: int, dial: Connect) -> Figures:
         return pipeline(client, verb, value_bytes, count)
 
 
-def beside_pipeline(verb: str, dial: Connect) -> Figures:
+def beside_pipeline(verb: str, value_bytes: int, count: int, dial: Connect) -> Figures:
     with dial() as heavy, dial() as client, ThreadPoolExecutor(1) as pool:
-        small, load = SmallClient(client), pool.submit(pipeline, heavy, verb, LARGE, LINK_REQUESTS)
+        small, load = SmallClient(client), pool.submit(pipeline, heavy, verb, value_bytes, count)
         while small.call() and not load.done():
             pass
     return load.result() | {"p99": quantile(small.waits_ms, 0.99), "errors": load.result()["errors"] + small.errors}
@@ -66,6 +69,17 @@ def overload(dial: Connect) -> Figures:
                 usual_from = time.monotonic()
     return {"served": capacity and served["rate"] / capacity, "recovery": 1000 * (usual_from - ended),
             "errors": served["errors"] + small.errors}
+
+
+def crowd(dial: Connect) -> Figures:
+    """The next load begins when the requests of the closed connections have run."""
+    with dial() as client:
+        load = functools.partial(reconnect, client.socket.getpeername(), depth=CROWD_DEPTH,
+                                 patience=CROWD_PATIENCE_SECONDS)
+        capacity = load(FEW_CLIENTS, seconds=CROWD_SECONDS / 2)["rate"]
+        served = load(CROWD_CLIENTS, seconds=CROWD_SECONDS)
+        wait_for("the end of the crowd", lambda: b"connected_clients:1\r" in client.call("INFO", "clients"), every=0.1)
+    return served | {"served": capacity and served["rate"] / capacity}
 
 
 def patient_client(host: Host, server: Server) -> Client:
@@ -134,17 +148,23 @@ class Bench(contextlib.ExitStack):
         for (size, count), verb in itertools.product(BULK_REQUESTS.items(), ("SET", "GET")):
             self.measure(sides, functools.partial(bulk, verb, size, count),
                          rate=f"{verb}s of {size:,} bytes a second, {where}")
+        self.measure(sides, functools.partial(beside_pipeline, "SET", SMALL, 3 * BULK_REQUESTS[SMALL]),
+                     p99=f"p99 of a small client beside SETs of {SMALL} bytes, {where}, ms")
 
     def run(self, parts: Sequence[str]) -> None:
         print(markdown(self.header, []), end="")
-        if "loopback" in parts:
+        if "loopback" in parts or "crowd" in parts:
             ours = [servers.Chainring(3, name=name, program=program) for name, program in self.programs.items()]
             with servers.running([*ours, *self.peers]) as running:
-                self.measure_bulk({name: functools.partial(Client, one.port) for name, one in running.items()},
-                                  "loopback")
+                sides = {name: functools.partial(Client, one.port) for name, one in running.items()}
+                if "loopback" in parts:
+                    self.measure_bulk(sides, "loopback")
+                if "crowd" in parts:
+                    self.measure(sides, crowd, served="share of the capacity that a reconnecting crowd gets")
         self.network.throttle(self.routers_host, LINK_KBIT, burst_kb=256, queue_ms=LINK_QUEUE_MS)
         for verb in ("GET", "SET") if "neighbour" in parts else ():
-            self.measure(self.clients_at(self.routers_host), functools.partial(beside_pipeline, verb),
+            self.measure(self.clients_at(self.routers_host),
+                         functools.partial(beside_pipeline, verb, LARGE, LINK_REQUESTS),
                          p99=f"p99 of a small client beside {verb}s that fill 1 Gbit/s, ms",
                          rate=f"those {verb}s a second")
         if "overload" in parts:
@@ -179,6 +199,7 @@ def main() -> None:
     if options.write and (options.before or options.parts or not peers):
         parser.error("--write needs a peer and all parts, and does not take --before")
     enter_namespaces()
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)  # for the crowd
     conditions = servers.conditions(peers)
     with Bench(options, peers) as bench:
         bench.run(options.parts or PARTS)

@@ -2,7 +2,10 @@
 
 import contextlib
 import functools
+import itertools
+import select
 import selectors
+import socket
 import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -69,6 +72,63 @@ def offer(clients: Sequence[Client], value_bytes: int, rate: float, seconds: flo
                 if not size:
                     selector.unregister(key.fileobj)
     return {"rate": received / value_bytes / elapsed, "errors": errors}
+
+
+def reconnect(address: tuple[str, int], clients: int, depth: int, patience: float, seconds: float) -> dict[str, float]:
+    """Each client sends pipelines of small SETs, one at a time. If one takes longer than `patience`, the client closes
+    its connection and sends it again on a new one. After an error it waits as long. Returns the rate of the SETs whose
+    pipelines were answered in time.
+    """
+    data = b"".join(request("SET", 64, number) for number in range(depth))
+    waiting: dict[int, tuple[socket.socket, float]] = {}  # by descriptor, with the oldest deadline first
+    missing: dict[int, int] = {}  # bytes of replies; a client that is still connecting has no entry
+    served = errors = 0
+
+    def send(link: socket.socket, deadline: float) -> None:
+        with contextlib.suppress(OSError):  # The client then runs out of patience.
+            link.send(data)
+        waiting[link.fileno()], missing[link.fileno()] = (link, deadline), depth * len(b"+OK\r\n")
+
+    def dial() -> None:
+        link = socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+        link.connect_ex(address)
+        waiting[link.fileno()] = link, time.monotonic() + patience
+        poller.register(link, select.EPOLLOUT)
+
+    def hang_up(number: int) -> None:
+        missing.pop(number, None)
+        waiting.pop(number)[0].close()
+
+    with select.epoll() as poller:
+        began = time.monotonic()
+        counts_from, dialled = began + 2 * patience, 0
+        while (now := time.monotonic()) < counts_from + seconds:
+            while dialled < clients * min(1.0, (now - began) / patience):
+                dial()
+                dialled += 1
+            for number, _ in poller.poll(TICK_SECONDS):
+                link, deadline = waiting[number]
+                if number not in missing:
+                    poller.modify(number, select.EPOLLIN)
+                    send(link, deadline)
+                    continue
+                size = 0
+                with contextlib.suppress(OSError):
+                    size = link.recv_into(RECEIVED)
+                missing[number] -= size
+                if not size or RECEIVED.find(b"-", 0, size) >= 0:
+                    errors += 1
+                    poller.unregister(number)
+                elif not missing[number]:
+                    served += depth if now >= counts_from else 0
+                    del waiting[number]
+                    send(link, time.monotonic() + patience)
+            for number in list(itertools.takewhile(lambda one: waiting[one][1] < now, waiting)):
+                hang_up(number)
+                dial()
+        for number in list(waiting):
+            hang_up(number)
+    return {"rate": served / seconds, "errors": errors}
 
 
 class SmallClient:

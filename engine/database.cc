@@ -398,6 +398,10 @@ KeyCounts Database::counts(std::span<const protocol::SlotRange> slots, uint8_t d
   return counts;
 }
 
+SlotSums::OfDatabases Database::running_counts(std::span<const protocol::SlotRange> slots) const {
+  return state_->store.slot_sums().of(slots, [&](uint8_t db) { return counts(slots, db); });
+}
+
 Millis Database::mean_ttl(std::span<const protocol::SlotRange> slots, uint8_t db, Millis now) const {
   constexpr uint64_t kSampledMax = 1024, kSkippedMax = 16;
   const uint64_t step = counts(slots, db).expires / kSampledMax + 1;

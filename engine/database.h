@@ -27,6 +27,7 @@
 #include "engine/copying_cursor.h"
 #include "engine/eviction/eviction.h"
 #include "engine/eviction/victim.h"
+#include "engine/keyspace/slot_sums.h"
 #include "engine/ops.h"
 #include "engine/pacer.h"
 #include "engine/table/key_place.h"
@@ -105,13 +106,6 @@ inline constexpr uint64_t kPacedBytes = uint64_t{8} << 20;
 
 struct DatabaseOptions {
   uint64_t hash_seed = 0;  // the cluster's, so that SCAN positions mean the same on every member [slot-coverage]
-};
-
-// Sums over slots, for INFO and DBSIZE.
-struct KeyCounts {
-  uint64_t keys = 0;
-  uint64_t expires = 0;
-  uint64_t subexpiry = 0;  // hashes of which a field has a deadline
 };
 
 // What a key holds, without a copy.
@@ -314,6 +308,9 @@ class Database {
   [[nodiscard]] std::vector<protocol::SlotRange> first_slots(std::span<const protocol::SlotRange> slots, uint8_t db,
                                                              size_t keys_max) const;
   [[nodiscard]] KeyCounts counts(std::span<const protocol::SlotRange> slots, uint8_t db) const;
+  // The same for each database. It visits the slots only if they differ from those of the last call, or after a flush
+  // or a swap. REQUIRES: the slots are below kSlotCount.
+  [[nodiscard]] SlotSums::OfDatabases running_counts(std::span<const protocol::SlotRange> slots) const;
   [[nodiscard]] KeyCounts counts() const;  // of all slots and databases, in O(1), without subexpiry
   // How long the keys with a deadline have left on average: exact for a thousand of them, else from a sample. 0 for
   // none.

@@ -59,6 +59,26 @@ void append_log_metrics(const AppendLog& log, MetricsWriter& out) {
 
 }  // namespace
 
+// [reports-shared]. The mean TTL needs a walk over the slots. It is an estimate, so it is kept for a while, as in
+// Redis.
+void NodeMetrics::keyspace_info(const engine::Database& database, session::InfoWriter& out) const {
+  constexpr Micros kMeanTtlKeptFor = 100 * kMicrosPerMilli;
+  const std::vector<protocol::SlotRange> headed = view_.table.headed_by(view_.self);
+  const engine::SlotSums::OfDatabases sums = database.running_counts(headed);
+  for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
+    const engine::KeyCounts& counts = sums[db];
+    MeanTtl& mean = mean_ttls_[db];
+    if (counts.expires == 0) {
+      mean = {};
+    } else if (view_.now.mono >= mean.kept_until) {
+      mean = {database.mean_ttl(headed, db, view_.key_time()), view_.now.mono + kMeanTtlKeptFor};
+    }
+    if (counts.keys == 0) continue;
+    out.field(concat("db", int{db}), concat("keys=", counts.keys, ",expires=", counts.expires, ",avg_ttl=", mean.ttl,
+                                            ",subexpiry=", counts.subexpiry));
+  }
+}
+
 void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const {
   const engine::Database* database = store_.database();
   const Chains& chains = store_.chains();
@@ -93,14 +113,7 @@ void NodeMetrics::info(std::string_view section, session::InfoWriter& out) const
     out.field("keyspace_hits", static_cast<int64_t>(database->statistics().hits));
     out.field("keyspace_misses", static_cast<int64_t>(database->statistics().misses));
   } else if (equals_ignoring_case(section, "keyspace") && database != nullptr) {
-    const std::vector<protocol::SlotRange> headed = chains.headed(protocol::kAllSlots);
-    for (uint8_t db = 0; db < engine::kDatabaseCount; ++db) {
-      const engine::KeyCounts counts = database->counts(headed, db);
-      if (counts.keys == 0) continue;
-      const Millis mean_ttl = database->mean_ttl(headed, db, view_.key_time());
-      out.field(concat("db", int{db}), concat("keys=", counts.keys, ",expires=", counts.expires, ",avg_ttl=", mean_ttl,
-                                              ",subexpiry=", counts.subexpiry));
-    }
+    keyspace_info(*database, out);
   } else if (section == "append-log") {
     append_log_info(append_log_, out);
   } else if (equals_ignoring_case(section, "chainring")) {

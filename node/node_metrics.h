@@ -3,6 +3,8 @@
 // Thread-safety: none; one owner. It only reads the components of the node, which outlive it.
 #pragma once
 
+#include <array>
+
 #include "node/disk/append_log.h"
 #include "node/serve/accepted_links.h"
 #include "node/serve/direct_clients.h"
@@ -33,6 +35,13 @@ class NodeMetrics {
   void write(Now now, MetricsWriter& out) const;
 
  private:
+  struct MeanTtl {
+    Millis ttl = 0;
+    Micros kept_until = 0;
+  };
+
+  void keyspace_info(const engine::Database& database, session::InfoWriter& out) const;
+
   const NodeView& view_;
   const Store& store_;
   const RequestScheduler& requests_;
@@ -44,6 +53,7 @@ class NodeMetrics {
   const AppendLog& append_log_;
   const DiskBudget& disk_budget_;
   uint64_t memory_peak_ = 0;  // bytes
+  mutable std::array<MeanTtl, engine::kDatabaseCount> mean_ttls_{};
 };
 
 }  // namespace chainring::node

@@ -7,6 +7,7 @@
 #include "router/operation/lone_request.h"
 #include "router/route/router_readiness.h"
 #include "session/client/limits.h"
+#include "session/commands/commands.h"
 #include "session/diagnostics/port_statistics.h"
 #include "session/diagnostics/slow_log.h"
 
@@ -145,8 +146,9 @@ std::unique_ptr<Operation> Diagnostics::node_info(const session::ClientRequest& 
   const bool of_slots = request.command->id == protocol::CommandId::cluster_slot_stats;
   std::vector<std::string> sections = {"memory", "keyspace"};
   if (of_slots) sections = {std::string(kSlotStats)};
-  if (request.command->id == protocol::CommandId::info) sections.assign(args.begin() + 1, args.end());
-  auto render = [this, of_slots, client = request.ticket.client, resp = request.resp,
+  const bool is_info = request.command->id == protocol::CommandId::info;
+  if (is_info) sections.assign(args.begin() + 1, args.end());
+  auto render = [this, of_slots, is_info, db = request.db, client = request.ticket.client, resp = request.resp,
                  args = std::move(args)](const NodeFigures& figures) {
     const std::vector<std::string_view> views(args.begin(), args.end());
     std::string text;
@@ -155,7 +157,11 @@ std::unique_ptr<Operation> Diagnostics::node_info(const session::ClientRequest& 
       protocol::answer_slot_stats(views, figures.slots(), reply);
     } else {
       figures_ = figures;
-      text = clients_.run(client, views, resp);
+      if (is_info) {  // Other clients may share this reply, although its own client is gone.
+        protocol::ReplyWriter(text, resp).verbatim(session::info_text(clients_, db, std::span(views).subspan(1)));
+      } else {
+        text = clients_.run(client, views, resp);
+      }
       figures_ = {};
     }
     return text;

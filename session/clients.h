@@ -121,6 +121,9 @@ class Clients {
   // all earlier ones are answered, unless Backend::may_follow().
   void set_queued(ClientId client, bool queued);
 
+  // The Backend asks all nodes for a command that is TurnLine::is_shared() [clients-yield].
+  void spend_on_all_slots(ClientId client);
+
   void close_all();  // flushes and closes, whatever is under way
   // For an orderly stop: answers what has come, takes nothing more, and closes each client behind its last reply. Who
   // waits in a blocking command is answered as if its time were up. Clients that are left at that time are closed. It

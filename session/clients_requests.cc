@@ -84,7 +84,7 @@ bool is_last_round(std::span<const ParsedRequest> requests, size_t bytes) {
   return bytes == 0 && runs <= 1;
 }
 
-// [link-line]. Window::kRequestsMax bounds short requests well enough.
+// [link-line]. The window bounds the number of short requests.
 bool is_heavy(const Client& client, const ParsedRequest& request) {
   constexpr size_t kShortBytesMax = 512;
   const size_t bytes = request.bytes.size();
@@ -362,15 +362,20 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
 void Clients::spend_on(Client& client, const CommandSpec& command) {
   // Reports weigh more here than in the limit of a transaction, because waiting for a turn refuses nothing.
   constexpr size_t kReportWeight = 8;
-  // A command for all slots takes each node about a millisecond. A router must not send them faster than nodes run
-  // them.
-  constexpr size_t kAllSlotsBytes = TurnLine::kBudgetBytes / 4;
   const Transaction& queued = client.transaction;
   if (command.id == CommandId::exec)
     return spend(client,
                  kReportWeight * queued.own_cost() + queued.count() * TurnLine::kWordBytes + queued.parsed_bytes());
-  const bool asks_all_slots = command.has(protocol::kAllNodes) || protocol::covers_keyspace(command);
-  spend(client, kReportWeight * TurnLine::cost_of_report(command, count()) + (asks_all_slots ? kAllSlotsBytes : 0));
+  // The rest is spent once for all that share the reply, by spend_on_all_slots().
+  if (env_.role.fronts_cluster && TurnLine::is_shared(command)) return spend(client, TurnLine::kReportBytes);
+  const bool asks_all_slots =
+      (command.has(protocol::kAllNodes) && command.id != CommandId::info) || protocol::covers_keyspace(command);
+  spend(client,
+        kReportWeight * TurnLine::cost_of_report(command, count()) + (asks_all_slots ? TurnLine::kAllSlotsBytes : 0));
+}
+
+void Clients::spend_on_all_slots(ClientId id) {
+  if (Client* const client = connections_->find(id)) spend(*client, TurnLine::kAllSlotsBytes);
 }
 
 void Clients::spend(Client& client, size_t cost) {

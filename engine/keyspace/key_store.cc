@@ -451,6 +451,7 @@ void KeyStore::clear(Slot slot, uint8_t db) {
   const Key place{{}, 0, slot, db};
   Change change(*this, place, *keys);
   if (db == kNotesDatabase) ++note_changes_;
+  if (db < kDatabaseCount) slot_sums_.forget();
   const uint64_t bytes = keys->entry_bytes + keys->table.memory_bytes();
   protected_ -= keys->protected_keys;
   if (undo_ != nullptr && keys->table.size() > 0) {
@@ -503,6 +504,7 @@ void KeyStore::swap_databases(Slot slot, uint8_t first, uint8_t second) {
   Keyspace& other = keyspace_for_writing(slot, second);
   const uint64_t before = one.memory_bytes() + other.memory_bytes();
   Keyspace between(context_.hash_seed);
+  slot_sums_.forget();
   one.move_to(between);
   other.move_to(one);
   between.move_to(other);

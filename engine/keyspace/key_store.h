@@ -26,6 +26,7 @@
 #include "engine/keyspace/key_uses.h"
 #include "engine/keyspace/reshaper.h"
 #include "engine/keyspace/slot_minimum.h"
+#include "engine/keyspace/slot_sums.h"
 #include "engine/keyspace/undo.h"
 #include "engine/ops.h"
 #include "engine/table/hash_table.h"
@@ -201,6 +202,7 @@ class KeyStore {
     uint32_t expiring = 0;  // keys with a deadline
   };
   [[nodiscard]] const Counts& counts(Slot slot) const { return counts_[slot]; }
+  [[nodiscard]] SlotSums& slot_sums() { return slot_sums_; }
   [[nodiscard]] uint64_t keys() const { return all_.keys; }
   [[nodiscard]] uint64_t expiring_keys() const { return all_.expiring; }
   // Kept keys need no protection, so they are left out.
@@ -297,6 +299,7 @@ class KeyStore {
   Observation observation_;
   KeyUses uses_;
   Reshaper reshaper_{*this};
+  SlotSums slot_sums_;
 };
 
 }  // namespace chainring::engine

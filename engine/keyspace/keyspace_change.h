@@ -79,8 +79,10 @@ class KeyStore::Change {
     after_ = after;
   }
   void recount_expiring_elements(bool had, bool has) {
-    keys_.with_expiring_elements -= had ? 1 : 0;
-    keys_.with_expiring_elements += has ? 1 : 0;
+    if (had == has) return;
+    const uint64_t more = has ? 1 : UINT64_MAX;
+    keys_.with_expiring_elements += static_cast<uint32_t>(more);
+    if (key_.db < kDatabaseCount) store_.slot_sums_.add(key_.slot, key_.db, {.subexpiry = more});
   }
 
  private:
@@ -99,6 +101,7 @@ class KeyStore::Change {
     counts.expiring += static_cast<uint32_t>(more_expiring);
     store_.all_.keys += more_keys;
     store_.all_.expiring += more_expiring;
+    store_.slot_sums_.add(key_.slot, key_.db, {more_keys, more_expiring});
   }
 
   KeyStore& store_;

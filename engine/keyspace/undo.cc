@@ -168,6 +168,7 @@ void KeyStore::undo_change(Undo::Step& step, const Key& key) {
         snapshots_->on_swapped(step.slot, keys, *step.keyspace);
       }
       step.keyspace->move_to(keys);
+      slot_sums_.forget();
       recount_kept(step.slot, step.db);
       protected_ += keys.protected_keys;
       return;

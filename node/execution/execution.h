@@ -66,6 +66,7 @@ struct RequestContext {
   bool tail_answers = false;     // when the request is a write [tail-answers]
   bool may_lose_number = false;  // a read that can be sent again without its number [numbered-reads]
   bool all_answered = false;     // the sender's writes below answered_below are committed
+  bool is_first = false;         // no earlier write of its client can be sent again [unchanged-waits-alone]
   size_t bytes = 0;              // of the request
   Millis now = 0;
 

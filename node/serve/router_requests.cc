@@ -120,6 +120,7 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_
   request.number = head.number;
   request.answered_below = head.answered_below;
   request.all_answered = request.has(protocol::kRequestAllAnswered);
+  request.is_first = (head.flags & (protocol::kFirstOfClient | protocol::kRequestSpans)) == protocol::kFirstOfClient;
   request.tail_answers = head.number != 0 && !request.has(protocol::kRequestHeadAnswers);
   request.may_span = true;
   request.tracks = request.has(protocol::kRequestTracks);

@@ -159,11 +159,11 @@ std::vector<uint64_t> Committer::keys_of(std::string_view ops) const {
   return keys;
 }
 
-// The answer to a write from a router depends on all uncommitted records of the slot. One of them may be an earlier
-// write of the same client. If it were lost, the router would send it again, and it would run after this one
-// [client-order].
+// [unchanged-waits-alone]. Any uncommitted record of the slot may be an earlier write of the same client, unless the
+// router has said that there is none. If that record were lost, the router would send its write again, and it would run
+// after this one [client-order].
 Sequence Committer::rests_on(const RequestContext& requested, std::span<const uint64_t> key_hashes) {
-  if (requested.number != 0) key_hashes = {};
+  if (requested.number != 0 && !requested.is_first) key_hashes = {};
   const Sequence last = chains_.rests_on(requested.slot, key_hashes);
   const bool more_is_known = last != 0 && requested.all_answered &&
                              chains_.learn_answered(requested.slot, requested.sender, requested.answered_below);

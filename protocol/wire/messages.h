@@ -289,6 +289,9 @@ inline constexpr uint16_t kFailsFast = kRequestRing;
 inline constexpr uint16_t kIgnoresClient = kRequestAddressed;
 // On a plain FLUSHALL, FLUSHDB or SWAPDB: no other slot gets it, so it is misplaced unless this one has all keys.
 inline constexpr uint16_t kOnlySlot = kRequestSingle;
+// From kGrowthVersion on, on a write to a node without kRequestSpans: its client has no earlier unanswered request for
+// this slot, and no write of the sender to this slot has an unknown outcome [unchanged-waits-alone].
+inline constexpr uint16_t kFirstOfClient = kRequestRing;
 // From kGrowthVersion on, this bit in the `db` of a Request to a node, or of a Step, stands for CLIENT NO-TOUCH
 // [no-touch].
 inline constexpr uint8_t kNoTouchInDb = 0x80;

@@ -43,8 +43,8 @@ void NodeInfo::start(Micros now) {
       if (!wants(section.name)) continue;
       const auto tag = static_cast<uint32_t>(asked_.size());
       asked_.push_back({section.name, node == nullptr ? std::string() : node->host, lane->member()});
-      send_call(*lane, tag, services_.table.headed_by(lane->member()),
-                passed_on_.empty() ? request_bytes(section.request) : passed_on_);
+      // A node reports on itself, so the call names no slots, which the node would have to visit.
+      send_call(*lane, tag, {}, passed_on_.empty() ? request_bytes(section.request) : passed_on_);
       ++missing_;
     }
   }

@@ -4,11 +4,22 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "protocol/resp.h"
-
+#include "session/client/connections.h"
+#include "session/client/turn_line.h"
 #include "session/users/judge.h"
 
 namespace chainring::router {
+namespace {
+
+// A long request is not worth comparing, so it gets a name of its own.
+std::string shared_name_of(const session::ClientRequest& request) {
+  constexpr size_t kComparedBytesMax = 256;
+  return request.bytes.size() <= kComparedBytesMax ? std::string(request.bytes) : concat(request.ticket.client);
+}
+
+}  // namespace
 
 Operation::Operation(Services& services, const session::ClientRequest& request, Micros deadline, Reach reach)
     : wide(reach != Reach::some_places),
@@ -22,10 +33,19 @@ Operation::Operation(Services& services, const session::ClientRequest& request, 
       tracks_(request.tracks),
       own_client_(request.names_client ? request.ticket.client : 0) {
   // Split commands are frequent, and copying their keys is much cheaper than hashing them.
-  if (reach == Reach::many_keys || (!wide && request.bytes.size() <= kUnsharedBytesMax)) {
+  const bool is_shared =
+      reaches_cluster && request.command != nullptr && session::TurnLine::is_shared(*request.command);
+  if (reach == Reach::many_keys || is_shared || (!wide && request.bytes.size() <= kUnsharedBytesMax)) {
     kept_request_.assign(request.bytes);
   } else {
     digest_ = Activity::request();
+  }
+  if (is_shared) {
+    // Only clients with the same rights share a reply [requests-state-revision].
+    const session::Client* const client = services.clients.connections().find(ticket_.client);
+    shared_as =
+        concat(int{db_}, ' ', flags(false), ' ', own_client_, ' ', services.clients.users().list().revision, ' ',
+               client == nullptr ? std::string_view() : client->login.name(), ' ', shared_name_of(request));
   }
 }
 
@@ -69,18 +89,23 @@ void Operation::answer(std::string_view reply) {
   ASSERT(!answered_, "an operation is answered once");
   answered_ = true;
   forget_calls();
-  reply_to_client(reply);
+  release_memory();
+  reply_to(ticket_, reply);
+  for (const session::Ticket sharer : sharers) {
+    const std::string refusal = services_.clients.judge().refusal_now(sharer, {kept_request_.view()});
+    refusal.empty() ? reply_to(sharer, reply) : reply_to(sharer, protocol::error_reply(refusal));
+  }
 }
 
-void Operation::reply_to_client(std::string_view reply) {
-  release_memory();
-  services_.order.note_reply(ticket_.client, reply);
-  services_.clients.complete(ticket_, reply);
-  if (wide) services_.clients.release(ticket_.client, session::HoldReason::execution);
+void Operation::reply_to(session::Ticket ticket, std::string_view reply) {
+  services_.order.note_reply(ticket.client, reply);
+  services_.clients.complete(ticket, reply);
+  if (wide) services_.clients.release(ticket.client, session::HoldReason::execution);
 }
 
 void Operation::detach(std::string_view reply) {
-  reply_to_client(reply);
+  release_memory();
+  reply_to(ticket_, reply);
   ticket_ = {};
 }
 
@@ -143,7 +168,22 @@ std::unique_ptr<Operation> Operations::remove(Operation& operation) {
 }
 
 void Operations::begin(std::unique_ptr<Operation> operation, bool held) {
+  if (!operation->shared_as.empty()) return share(std::move(operation), held);
   if (operation->reaches_cluster) ++cluster_wide_;
+  start(std::move(operation), held);
+}
+
+// [reports-shared]
+void Operations::share(std::unique_ptr<Operation> operation, bool held) {
+  const session::ClientId client = operation->ticket().client;
+  if (!held) services_.clients.hold(client, session::HoldReason::execution);
+  if (shared_.join(*operation)) return;
+  ++cluster_wide_;
+  services_.clients.spend_on_all_slots(client);
+  if (auto next = shared_.add(std::move(operation), now_.mono)) start(std::move(next), true);
+}
+
+void Operations::start(std::unique_ptr<Operation> operation, bool held) {
   Operation& begun = *operation;
   add(std::move(operation), begun.wide);
   {
@@ -164,6 +204,7 @@ void Operations::extend(const std::function<bool(session::Ticket)>& waits, Micro
 void Operations::retire_if_finished(Operation& operation) {
   if (operation.finished()) {
     if (operation.reaches_cluster) --cluster_wide_;
+    if (!operation.shared_as.empty()) shared_.note_end(operation);
     remove(operation);
   } else if (!operation.gets_ticks && operation.next_tick() != kNever) {
     add(remove(operation), true);
@@ -171,13 +212,14 @@ void Operations::retire_if_finished(Operation& operation) {
 }
 
 void Operations::tick() {
+  for (std::unique_ptr<Operation>& shared : shared_.take_due(now_.mono)) start(std::move(shared), true);
   const auto due = std::ranges::count_if(wide_, [this](const auto& one) { return one->next_tick() <= now_.mono; });
   services_.share = WorkShare(std::max<size_t>(static_cast<size_t>(due), 1));
   for_each_wide([this](Operation& operation) { operation.tick(now_.mono); });
 }
 
 Micros Operations::next_tick() const {
-  Micros next = kNever;
+  Micros next = shared_.next_tick();
   for (const auto& operation : wide_) next = std::min(next, operation->next_tick());
   return next;
 }

@@ -19,6 +19,7 @@
 #include "protocol/reply.h"
 #include "protocol/wire/backup_messages.h"
 #include "ring/table.h"
+#include "router/operation/shared_reports.h"
 #include "router/operation/work_share.h"
 #include "router/route/links.h"
 #include "session/clients.h"
@@ -126,6 +127,9 @@ class Operation : public session::LegOwner {
   bool gets_ticks = false;    // which says what list that is
   std::vector<Place> places;  // that it needs, while it waits in a line; none stands for all slots
   bool has_spanned = false;   // its script has begun again as a transaction over several slots
+  // Operations with the same name have the same reply if they begin together. Empty: there is no other such operation.
+  std::string shared_as;
+  std::vector<session::Ticket> sharers;  // They get the reply too, and their clients are held [reports-shared].
   // Whether it concerns several slots at once. Then none of its client's other requests is under way with it: each
   // could see it done in part, or be seen by a part of it.
   const bool wide;
@@ -182,7 +186,7 @@ class Operation : public session::LegOwner {
   session::Rank rank_ = session::Rank::none;
 
  private:
-  void reply_to_client(std::string_view reply);
+  void reply_to(session::Ticket ticket, std::string_view reply);
   void release_memory();
 
   std::list<SlotsCall> calls_;  // their addresses stay
@@ -228,21 +232,24 @@ class Operations {
       retire_if_finished(operation);
     }
   }
-  [[nodiscard]] bool need_ticks() const { return !wide_.empty(); }
+  [[nodiscard]] bool need_ticks() const { return !wide_.empty() || !shared_.empty(); }
   [[nodiscard]] size_t wide_count() const { return wide_.size(); }
   [[nodiscard]] Micros next_tick() const;
 
  private:
   using List = std::vector<std::unique_ptr<Operation>>;
 
+  void share(std::unique_ptr<Operation> operation, bool held);
+  void start(std::unique_ptr<Operation> operation, bool held);
   void add(std::unique_ptr<Operation> operation, bool gets_ticks);
   std::unique_ptr<Operation> remove(Operation& operation);
 
   Services services_;
   const Now& now_;
-  List splits_;              // their legs have deadlines, so they need no timer themselves
-  List wide_;                // and the splits that merge a long reply
-  size_t cluster_wide_ = 0;  // of wide_, those that reach the whole cluster
+  List splits_;  // their legs have deadlines, so they need no timer themselves
+  List wide_;    // and the splits that merge a long reply
+  SharedReports shared_;
+  size_t cluster_wide_ = 0;  // of wide_ and shared_, those that reach the whole cluster
 };
 
 // `args` as the bytes of a request.

@@ -45,6 +45,7 @@ struct Client {
   ReplyQueue replies;
   uint64_t completed = 0;               // replies that have come for it
   uint64_t forgot_all_at = UINT64_MAX;  // of these, when it was last told to forget all that it has cached
+  uint64_t together_until = 0;          // a position; see PipelineQueue::kTogetherMax
   Arrivals arrivals;
 
   Holds holds;

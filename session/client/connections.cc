@@ -34,6 +34,8 @@ void Connections::erase(Client& client) {
   note_departure(client);
   discount(client);
   pipelines_.note_ended(client.replies.head() + client.replies.pending() - client.completed);
+  set_listens(client, false);
+  paused_ -= client.holds.has(HoldReason::pause) ? 1 : 0;
   no_touch_.erase(client.id);
   state_bytes_ -= client.memory.state_bytes;
   by_id_.erase(client.id);
@@ -288,6 +290,7 @@ void Connections::check_output(Client& client) {
 }
 
 [[gnu::noinline]] void Connections::hold(Client& client, HoldReason reason) {
+  if (reason == HoldReason::pause && !client.holds.has(reason)) ++paused_;
   client.holds.add(reason);
   end_delay(client);
   // While it waits for a link, the client is read until it sends more, to see if it leaves [abandoned-reads].
@@ -313,21 +316,34 @@ void Connections::hold_for_commit(Client& client, size_t older_output) {
   if (!client.state.admitted || client.peer_words != nullptr ||
       !pipelines_.must_wait(client.id, client.replies.pending() + requests, by_id_.size()))
     return false;
-  const Standing living = client.completed > kNewcomerRepliesMax ? Standing::established : Standing::newcomer;
-  pipelines_.add(client.id, client.has_left() ? Standing::left : living, env_.now.mono);
+  const uint64_t position = client.replies.head() + client.replies.pending();
+  Standing standing = Standing::begun;
+  if (client.replies.pending() == 0 || position >= client.together_until) {
+    const Standing living = client.completed > kNewcomerRepliesMax ? Standing::established : Standing::newcomer;
+    standing = client.has_left() ? Standing::left : living;
+    client.together_until = position + PipelineQueue::kTogetherMax;
+  }
+  pipelines_.add(client.id, standing, env_.now.mono);
   client.state.waited_for_room = true;
+  client.state.stalled = true;  // So the client is read until it sends more, to see if it leaves.
   hold(client, HoldReason::room);
   return true;
 }
 
 void Connections::call_pipelines() {
-  for (const ClientId id : pipelines_.call(by_id_.size(), env_.now.mono)) {
+  const auto has_left = [this](ClientId id) {
+    const Client* const client = find_alive(id);
+    return client == nullptr || client->has_left() || env_.transport.unread_input(client->conn).has_ended;
+  };
+  for (const ClientId id : pipelines_.call(by_id_.size(), env_.now.mono, has_left)) {
     if (Client* const client = find_alive(id)) release(*client, HoldReason::room);
   }
 }
 
 void Connections::release(Client& client, HoldReason reason) {
-  if (client.holds.remove(reason) && !client.holds.any()) resume_later(client);
+  if (!client.holds.remove(reason)) return;
+  if (reason == HoldReason::pause && !client.holds.has(reason)) --paused_;
+  if (!client.holds.any()) resume_later(client);
 }
 
 [[gnu::noinline]] void Connections::release_for_backlog(Client& client) {

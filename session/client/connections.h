@@ -116,7 +116,8 @@ class Connections {
   [[nodiscard]] bool hold_in_overload(Client& client, size_t requests) {
     return pipelines_.is_active() && queue_pipeline(client, requests);
   }
-  void call_pipelines();  // at next_tick()
+  [[nodiscard]] size_t unanswered() const { return pipelines_.unanswered(); }  // requests of all clients
+  void call_pipelines();                                                       // at next_tick()
   void resume_later(Client& client) {
     if (!std::exchange(client.state.resuming, true)) resuming_.push_back(client.id);
   }
@@ -177,6 +178,12 @@ class Connections {
   // The work for all messages so far, as a TurnLine counts it [fan-out-yields].
   [[nodiscard]] uint64_t message_cost() const { return message_cost_; }
   void count_deliveries(size_t count, size_t bytes) { message_cost_ += count * (64 + std::min<size_t>(bytes, 4096)); }
+  void set_listens(Client& client, bool listens) {
+    listening_ -= std::exchange(client.listens, listens) ? 1 : 0;
+    listening_ += listens ? 1 : 0;
+  }
+  [[nodiscard]] size_t listening() const { return listening_; }  // clients, as is the next one
+  [[nodiscard]] size_t paused() const { return paused_; }
   [[nodiscard]] Counters& counters() { return counters_; }
   [[nodiscard]] RecentLoad& recent() { return recent_; }
   [[nodiscard]] WatchCounts& watch_counts() { return watch_counts_; }
@@ -229,6 +236,8 @@ class Connections {
   size_t client_bytes_ = 0;
   size_t promised_bytes_ = 0;
   size_t state_bytes_ = 0;  // without the watched keys
+  size_t listening_ = 0;
+  size_t paused_ = 0;
   PipelineQueue pipelines_;
   uint64_t replied_bytes_ = 0;
   uint64_t message_cost_ = 0;

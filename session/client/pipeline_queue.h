@@ -6,6 +6,8 @@
 
 #include <algorithm>
 #include <deque>
+#include <functional>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -20,10 +22,15 @@ class PipelineQueue {
   // A client never waits here for so few requests.
   static constexpr size_t kFewRequestsMax = 4;
 
-  enum class Standing { established, newcomer, left };
+  // A pipeline that has been called goes first until it has begun so many requests. Half a pipeline serves nobody.
+  static constexpr size_t kTogetherMax = 1024;
+
+  enum class Standing { begun, established, newcomer, left };
+  using HasLeft = std::function<bool(ClientId)>;
 
   void note_begun() { ++unanswered_; }
   void note_ended(size_t requests) { unanswered_ -= requests; }
+  [[nodiscard]] size_t unanswered() const { return unanswered_; }
 
   // While this is false, nobody has to wait.
   [[nodiscard]] bool is_active() const { return unanswered_ >= active_from_; }
@@ -33,18 +40,22 @@ class PipelineQueue {
   [[nodiscard]] bool empty() const { return active_from_ != 0; }
 
   // Returns the clients that may each use one share of a turn now. Lifetime: until the next call.
-  [[nodiscard]] std::span<const ClientId> call(size_t clients, Micros now);
+  [[nodiscard]] std::span<const ClientId> call(size_t clients, Micros now, const HasLeft& has_left);
   [[nodiscard]] Micros next_call(size_t clients) const;  // REQUIRES: !empty()
 
  private:
   [[nodiscard]] size_t limit(size_t clients) const { return kUnansweredMax + clients + stuck_; }
-  [[nodiscard]] ClientId take_next();
+  // Returns nothing if the next client has left, and has been put among those that have.
+  [[nodiscard]] std::optional<ClientId> take_next(const HasLeft& has_left);
 
   size_t unanswered_ = 0;
   size_t active_from_ = kUnansweredMax;  // 0 while clients wait
   size_t stuck_ = 0;                     // an estimate of the unanswered requests that wait for an outage to end
+  // The clients of each standing are in the order of their arrival.
+  std::deque<ClientId> begun_;
   std::deque<ClientId> established_;
-  std::deque<ClientId> others_;   // those that have left, and then the newcomers in the order of their arrival
+  std::deque<ClientId> newcomers_;
+  std::deque<ClientId> left_;
   std::vector<ClientId> called_;  // sorted
   uint64_t calls_ = 0;
   Micros called_at_ = 0;

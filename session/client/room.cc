@@ -65,6 +65,11 @@ void Room::note_lack_of_room_for_replies() {
   }
   if (has_begun_requests) memory.unread_since = kNever;  // it may read only when it has sent all [read-ahead]
   client.window.limit(half_ / kWindowParts);
+  // Each request may bring a reply for which nobody has made room. So windows grow only into what all others leave.
+  if (client.window.has_grown()) {
+    const size_t all = std::min(half_ / Window::kLightBytesMax, Window::kRequestsMax) + client.replies.pending();
+    client.window.limit_requests(all - std::min(all, connections_.unanswered()));
+  }
   const bool is_receiving = received != 0 && !client.state.stalled && !client.state.closing && !client.state.dead;
   const size_t needed = is_receiving ? std::max(client.parser.bytes_needed(), received) : 0;
   // A shorter request is read, and then fails its transaction when it is queued.

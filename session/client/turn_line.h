@@ -19,15 +19,23 @@ class TurnLine {
   // The client that uses a budget up may still finish its TurnShare.
   static constexpr size_t kBudgetBytes = size_t{8} << 20;
   static constexpr size_t kWordBytes = 512;  // the cost of each request, and of each of its arguments
+  static constexpr size_t kReportBytes = size_t{32} << 10;
+  // A command for all slots takes each node up to a millisecond. A router must not send them faster than nodes run
+  // them.
+  static constexpr size_t kAllSlotsBytes = kBudgetBytes / 4;
 
+  // Whether a router answers equal commands of several clients together [reports-shared].
+  [[nodiscard]] static bool is_shared(const protocol::CommandSpec& command) {
+    return command.id == protocol::CommandId::info || command.id == protocol::CommandId::dbsize;
+  }
   // The further cost of a command that reports on the process. Many of these visit all of its clients.
   [[nodiscard]] static size_t cost_of_report(const protocol::CommandSpec& command, size_t clients) {
-    constexpr size_t kReportBytes = size_t{32} << 10;
     constexpr size_t kClientBytes = 256;
     if (command.routing != protocol::Routing::session) return 0;
     if (command.id == protocol::CommandId::command || command.id == protocol::CommandId::command_docs ||
         command.id == protocol::CommandId::command_info)
       return 8 * kReportBytes;
+    if (command.id == protocol::CommandId::info) return kReportBytes;
     if (command.has(protocol::kAllNodes | protocol::kAllRouters)) return kReportBytes + clients * kClientBytes;
     return command.has(protocol::kAdmin) && !protocol::is_sentinel_query(command.id) ? kReportBytes : 0;
   }

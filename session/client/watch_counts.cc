@@ -18,10 +18,14 @@ WatchCounts::OfClient::~OfClient() {
   counts.compared_ -= keys_->compared.size();
   counts.uncompared_ -= keys_->all.size() - keys_->compared.size();
   counts.bytes_ -= bytes_;
+  --counts.clients_;
 }
 
 void WatchCounts::OfClient::reserve(WatchCounts& counts, size_t keys) {
-  if (keys_ == nullptr) keys_ = std::make_unique<Keys>();
+  if (keys_ == nullptr) {
+    keys_ = std::make_unique<Keys>();
+    ++counts.clients_;
+  }
   keys_->counts = &counts;
   bytes_ += keys * kKeyBytes;
   counts.bytes_ += keys * kKeyBytes;

@@ -57,12 +57,14 @@ class WatchCounts {
 
   [[nodiscard]] static uint64_t hash_of(uint8_t db, std::string_view key);
   [[nodiscard]] size_t keys() const { return watchers_.size() + uncompared_; }
+  [[nodiscard]] size_t clients() const { return clients_; }
   [[nodiscard]] size_t bytes() const { return bytes_; }
 
  private:
   boost::unordered_flat_map<uint64_t, size_t> watchers_;  // the number of clients, by the key's hash
   size_t compared_ = 0;                                   // the sum of these numbers
   size_t uncompared_ = 0;
+  size_t clients_ = 0;
   size_t bytes_ = 0;
 };
 

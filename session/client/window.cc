@@ -5,11 +5,17 @@
 namespace chainring::session {
 namespace {
 
-// A round should take half as long again as the quickest reply, and this time more.
+// A round should take half as long again as the quickest reply. A few long requests or replies leave gaps between them,
+// so the bytes of a window may queue for this time more.
 constexpr Micros kQueueingDelay = 5 * kMicrosPerMilli;
 // A reply that takes longer has waited behind those of other clients.
 constexpr Micros kQuickestMax = 50 * kMicrosPerMilli;
 constexpr size_t kAveragedReplies = 8;
+
+// The limit with which a round takes the wanted time. It changes by a factor of two at most.
+size_t fitted(size_t limit, Micros wanted, Micros took) {
+  return std::clamp(limit * static_cast<size_t>(wanted) / static_cast<size_t>(took + 1), limit / 2, limit * 2);
+}
 
 }  // namespace
 
@@ -26,7 +32,9 @@ constexpr size_t kAveragedReplies = 8;
 }
 
 void Window::note_full(uint64_t head, size_t pending, Micros now) {
-  if (round_began_at_ != kNever || requests_max_ == kRequestsMax) return;
+  if (round_began_at_ != kNever || (requests_max_ == requests_ && pending < requests_)) return;
+  round_lacks_bytes_ = requests_max_ < requests_;
+  is_in_use_ = true;
   round_began_at_ = now;
   round_end_ = head + std::min(pending, replies_max());
 }
@@ -34,6 +42,11 @@ void Window::note_full(uint64_t head, size_t pending, Micros now) {
 void Window::limit(size_t bytes_max) {
   if (size_ <= bytes_max) return;
   size_ = std::max(bytes_max, kBytesMin);
+  update();
+}
+
+void Window::limit_requests(size_t requests_max) {
+  requests_ = std::clamp(requests_max, kFirstRequests, requests_);
   update();
 }
 
@@ -53,10 +66,12 @@ void Window::limit(size_t bytes_max) {
 
 // The smallest window builds no queue. If even that is too slow, the quickest reply was one of another kind.
 void Window::end_round(Micros took) {
-  if (size_ == kBytesMin) quickest_ = took;
-  const auto wanted = static_cast<size_t>(std::min(quickest_, kQuickestMax) * 3 / 2 + kQueueingDelay);
-  const size_t fitting = size_ * wanted / static_cast<size_t>(took + 1);
-  size_ = std::clamp(fitting, std::max(size_ / 2, kBytesMin), std::min(size_ * 2, kBytesMax));
+  if (round_lacks_bytes_ && size_ == kBytesMin) quickest_ = took;
+  const Micros quickest = std::min(quickest_, kQuickestMax);
+  const size_t requests_max = round_lacks_bytes_ ? requests_ : kRequestsMax;  // only what was used up grows
+  requests_ = std::clamp(fitted(requests_, quickest * 4 / 3, took), kFirstRequests, requests_max);
+  if (round_lacks_bytes_)
+    size_ = std::clamp(fitted(size_, quickest * 3 / 2 + kQueueingDelay, took), kBytesMin, kBytesMax);
 }
 
 void Window::update() {

@@ -102,7 +102,7 @@ void memory_limits(Clients& clients, uint8_t db, InfoWriter& out) {
 }
 
 void memory(Clients& clients, InfoWriter& out) {
-  out.field("mem_clients_normal", static_cast<int64_t>(clients.connections().client_memory()));
+  out.field("mem_clients_normal", static_cast<int64_t>(clients.statistics().client_memory()));
   zeros(out, {"mem_clients_slaves", "mem_cluster_links", "mem_aof_buffer", "mem_replication_backlog",
               "mem_total_replication_buffers", "mem_not_counted_for_evict", "active_defrag_running",
               "lazyfree_pending_objects", "lazyfreed_objects"});
@@ -180,7 +180,7 @@ void stats(Clients& clients, InfoWriter& out) {
   count("pubsubshard_channels", clients.subscriptions().names(protocol::ChannelKind::shard));
   count("tracking_total_keys", clients.tracking().keys());
   count("tracking_total_items", clients.tracking().items());
-  count("tracking_total_prefixes", clients.tracking().prefixes());
+  count("tracking_total_prefixes", clients.subscriptions().names(protocol::ChannelKind::prefix));
   out.field("expired_stale_perc", "0.00");  // keys that have expired are found by their deadlines
   zeros(out, {"total_net_repl_input_bytes", "total_net_repl_output_bytes", "sync_full", "sync_partial_ok",
               "sync_partial_err", "latest_fork_usec", "total_forks", "migrate_cached_sockets",
@@ -368,7 +368,7 @@ void write_memory_stats(Clients& clients, protocol::ReplyWriter& reply) {
       {"startup.allocated", startup},
       {"replication.backlog", 0},
       {"clients.slaves", 0},
-      {"clients.normal", static_cast<int64_t>(clients.connections().client_memory())},
+      {"clients.normal", static_cast<int64_t>(clients.statistics().client_memory())},
       {"cluster.links", 0},
       {"aof.buffer", 0},
       {"lua.caches", figures.number("used_memory_lua").value_or(0)},
@@ -400,7 +400,7 @@ std::string memory_advice(Clients& clients) {
   const int64_t used = *figures.number("used_memory");
   const int64_t peak = figures.number("used_memory_peak").value_or(used);
   const int64_t most = clients.env().backend.memory_limit();
-  const auto buffers = static_cast<int64_t>(clients.connections().client_memory());
+  const auto buffers = static_cast<int64_t>(clients.statistics().client_memory());
   std::string advice;
   const auto advise = [&advice](std::string_view what) { append_text(advice, " * ", what, '\n'); };
   if (most > 0 && used > most / 10 * 9 && clients.env().settings.text(Setting::maxmemory_policy) == "noeviction") {

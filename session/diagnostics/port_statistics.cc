@@ -74,11 +74,9 @@ PortFigures PortStatistics::own_figures() const {
   add(PortFigures::kConnectedMax, clients_.env().settings.number(Setting::maxclients));
   add(PortFigures::kBlocked, clients_.blocked().count());
   add(PortFigures::kTracking, clients_.tracking().clients());
-  for (const auto& [id, client] : connections.by_id()) {
-    add(PortFigures::kBlocked, client->holds.has(HoldReason::pause));
-    add(PortFigures::kSubscribed, client->listens);
-    add(PortFigures::kWatching, client->transaction.watched() > 0);
-  }
+  add(PortFigures::kBlocked, connections.paused());
+  add(PortFigures::kSubscribed, connections.listening());
+  add(PortFigures::kWatching, connections.watch_counts().clients());
   RecentLoad& recent = connections.recent();
   recent.sample(connections.counters(), clients_.env().now.mono);
   add(PortFigures::kCommandsPerSecond, recent.commands.per_second());
@@ -105,6 +103,17 @@ void PortStatistics::add_up() {
     for (size_t i = 0; i < posted.numbers.size(); ++i) sum_.numbers[i] += posted.numbers[i];
     if (posted.resets == resets_) add_counters(sum_.counters, posted.counters);
   }
+}
+
+size_t PortStatistics::client_memory() {
+  constexpr size_t kClientsPerMilli = 32;
+  const Micros now = clients_.env().now.mono;
+  const Micros kept_for = static_cast<Micros>(clients_.count() / kClientsPerMilli) * kMicrosPerMilli;
+  if (now >= memory_counted_at_ + kept_for) {
+    client_memory_ = clients_.connections().client_memory();
+    memory_counted_at_ = now;
+  }
+  return client_memory_;
 }
 
 void PortStatistics::learn_of_nodes() {

@@ -47,6 +47,8 @@ class PortStatistics {
 
   void add_up();
   [[nodiscard]] const PortFigures& sum() const { return sum_; }  // as of the last add_up()
+  // Of this process, in bytes. Counting it visits all clients, so the more there are, the longer a count is kept.
+  [[nodiscard]] size_t client_memory();
   // Call it before new readings are noted in nodes().
   void learn_of_nodes();
   [[nodiscard]] NodeCounters& nodes() { return nodes_; }
@@ -73,6 +75,8 @@ class PortStatistics {
   PortFigures sum_;
   NodeCounters nodes_;
   Micros post_at_ = kNever;
+  size_t client_memory_ = 0;
+  Micros memory_counted_at_ = -kNever;
 };
 
 }  // namespace chainring::session

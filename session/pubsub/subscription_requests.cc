@@ -85,14 +85,14 @@ void SubscriptionRequests::unsubscribe_at_once(Client& client, std::span<const s
   while (args.size() == 1 && !sets_.names(client.id, kind).empty())
     end((*sets_.names(client.id, kind).begin())->name());
   std::ranges::for_each(args.subspan(1), end);
-  client.listens = sets_.listens(client.id);
+  connections_.set_listens(client, sets_.listens(client.id));
   begin(client, std::nullopt);
 }
 
 void SubscriptionRequests::end_all(Client& client, Kind kind) {
   if (sets_.names(client.id, kind).empty()) return;
   sets_.end_all(client.id, kind);
-  client.listens = sets_.listens(client.id);
+  connections_.set_listens(client, sets_.listens(client.id));
   begin(client, std::nullopt);
 }
 
@@ -161,7 +161,7 @@ bool SubscriptionRequests::advance(ClientId id, std::optional<Request>& request,
                            : request->names.size() + request->ends.size() * sizeof(size_t) + request->reply.size();
   if (const size_t before = std::exchange(request->counted_bytes, bytes); before != bytes)
     connections_.count_parts(id, before, bytes);
-  client->listens = sets_.listens(id);
+  connections_.set_listens(*client, sets_.listens(id));
   if (progress == Progress::done) finish(*client, *std::exchange(request, std::nullopt));
   return progress == Progress::done;
 }

@@ -85,12 +85,6 @@ bool Tracking::is_broken(const Mode& mode) const {
   return mode.elsewhere ? mode.broken : mode.redirect != 0 && connections_.find(mode.redirect) == nullptr;
 }
 
-size_t Tracking::prefixes() const {
-  size_t count = 0;
-  for (const ClientId id : broadcasters_) count += subscriptions_.count(id, Kind::prefix);
-  return count;
-}
-
 size_t Tracking::bytes() const { return keys_.size() * kTrackedKeyBytes + name_bytes_ + items_ * kReaderBytes; }
 
 // CLIENT CACHING counts for one command.

@@ -212,6 +212,10 @@ void Dispatcher::send(SlotGate& gate, Outstanding& request, Lane& lane, Stage st
     const bool head_answers = !tail.open() || &tail == &lane;
     request.tail = head_answers ? lane.member() : tail.member();
     if (head_answers) header.flags |= protocol::kRequestHeadAnswers;
+    // [unchanged-waits-alone]
+    if (request.own_previous == nullptr && !gate.has_unknown_outcome() && is_slot(request.place) &&
+        (request.flags & protocol::kRequestSpans) == 0 && lane.version() >= kGrowthVersion)
+      header.flags |= protocol::kFirstOfClient;
   }
   if ((request.flags & protocol::kRequestWrite) == 0) ++(&lane == chain.front() ? reads_.at_heads : reads_.at_others);
   if (!is_slot(request.place)) return send_to_leader(request, header, lane);

@@ -234,6 +234,31 @@ TEST_CASE("Database.counts: keys and those with a deadline") {
   CHECK(session.database.counts(kAllSlots, 1).keys == 0);
 }
 
+TEST_CASE("Database.running_counts: they follow every kind of change", "[reports-shared]") {
+  Session session;
+  const Slot slot = protocol::slot_of("a");
+  const std::vector<protocol::SlotRange> one = {{slot, slot}};
+  const auto check = [&](std::span<const protocol::SlotRange> slots) {
+    const SlotSums::OfDatabases running = session.database.running_counts(slots);
+    for (uint8_t db = 0; db < kDatabaseCount; ++db) {
+      const KeyCounts counted = session.database.counts(slots, db);
+      CHECK(running[db].keys == counted.keys);
+      CHECK(running[db].expires == counted.expires);
+      CHECK(running[db].subexpiry == counted.subexpiry);
+    }
+  };
+  for (const char* const line :
+       {"set a 1", "set b 1 ex 10", "expire a 10", "hset {a}h f 1 g 2", "hexpire {a}h 10 fields 1 f", "persist a",
+        "copy {a}h {a}i", "move {a}i 2", "hpersist {a}h fields 1 f", "swapdb 0 2", "rename {a}i {a}j", "del {a}j",
+        "swapdb 0 2", "hexpire {a}h 10 fields 1 g", "flushdb", "set a 2"}) {
+    INFO(line);
+    CHECK_FALSE(session.Line(line).starts_with('-'));
+    check(one);
+  }
+  session.Line("set b 1");
+  check(kAllSlots);
+}
+
 TEST_CASE("Database.memory_bytes: grows with what is kept and goes back to nothing") {
   Session session;
   CHECK(session.database.memory_bytes() == 0);

@@ -165,6 +165,25 @@ TEST_CASE("Node: a write that changed nothing is not answered ahead of earlier o
   CHECK(scene.replies(router) == Said{"1 0 1 +OK\r\n", "2 0 1 :0\r\n"});
 }
 
+TEST_CASE("Node: a client's only write waits just for its own keys if it changes nothing", "[unchanged-waits-alone]") {
+  Scene scene;
+  const ConnId router = scene.router();
+  scene.serve({kSelf, kOther});
+  const ConnId successor = scene.successor();
+  const auto first = [](uint64_t number) {
+    return protocol::Request{.flags = protocol::kFirstOfClient, .attempt = 1, .epoch = 1, .number = number};
+  };
+  scene.ask(router, 1, {"SET", "{a}1", "x"}, first(1));
+  scene.ask(router, 2, {"SET", "{a}1", "y", "NX"}, first(2));
+  scene.ask(router, 3, {"DEL", "{a}2"}, first(3));
+  CHECK(scene.replies(router) == Said{"3 0 1 :0\r\n"});
+  scene.ask(router, 4, {"SET", "{a}2", "z"}, 4);
+  scene.ask(router, 5, {"DEL", "{a}2"}, first(3));  // a retry, after the client's next write has run
+  CHECK(scene.replies(router) == Said{"5 0 1 :0\r\n"});
+  scene.acknowledge(successor, protocol::slot_of("a"), 1);
+  CHECK(scene.replies(router) == Said{"1 0 1 +OK\r\n", "2 0 1 $-1\r\n"});
+}
+
 TEST_CASE("Node: a write that comes twice runs once and is answered twice", "[safe-retry]") {
   Scene scene;
   const ConnId router = scene.router();

@@ -197,6 +197,27 @@ TEST_CASE("Ahead: a script has the same result, effects and statistics as in one
   CHECK(outcome("") == outcome("{tag}"));
 }
 
+TEST_CASE("Unchanged: a write that changes nothing takes two delays beside a writer", "[unchanged-waits-alone]") {
+  constexpr Micros kToRouterAndBack = 2;
+  DistantScene scene;
+  scene.say({"SET", "{a}taken", "1"});
+  const Command unchanged = GENERATE(Command{"LPOP", "{a}queue"}, Command{"SET", "{a}taken", "2", "NX"},
+                                     Command{"DEL", "{a}missing"}, Command{"LPUSH", "{a}taken", "x"},
+                                     Command{"EVAL", "return redis.call('get', KEYS[1])", "1", "{a}taken"});
+  scene.say(unchanged);
+  scene.pass(20);
+  scene.send({{"SET", "{a}other", "1"}});
+  scene.world().run_until(scene.world().now() + DistantScene::kDelay / 10);
+  scene.reply_of(scene.send({unchanged}));
+  const Micros beside_writer = scene.delays();
+  scene.pass(20);
+  scene.reply_of(scene.send({unchanged}));
+  CHECK(beside_writer == scene.delays());
+  CHECK(beside_writer == kToRouterAndBack + 2);
+  scene.reply_of(scene.send({{"SET", "{a}other", "2"}, unchanged}));
+  CHECK(scene.delays() >= kToRouterAndBack + 5);
+}
+
 TEST_CASE("At once: a pop on 100 queues takes 10 delays, and serves the first queue with elements", "[ask-at-once]") {
   DistantScene scene(GENERATE(3U, 6U));
   const Command pop = GENERATE(with_100_keys({"BRPOP"}, {"0"}), with_100_keys({"BLMPOP", "0", "100"}, {"LEFT"}),

@@ -240,20 +240,20 @@ TEST_CASE("Router: too many cluster-wide commands wait their turn") {
   TwoNodes pair;
   std::vector<ConnId> clients;
   for (int i = 0; i < 1000; ++i) clients.push_back(pair.rig.connect());
-  for (const ConnId client : clients) pair.rig.send(client, "DBSIZE\r\n");
+  for (const ConnId client : clients) pair.rig.send(client, "KEYS *\r\n");
   size_t answered = 0;
   for (int round = 0; round < 100 && answered < 2000; ++round) {
-    for (const auto& asked : pair.rig.requests(kNoMember)) pair.rig.reply(kNoMember, asked.header.id, ":0\r\n", 0);
+    for (const auto& asked : pair.rig.requests(kNoMember)) pair.rig.reply(kNoMember, asked.header.id, "*0\r\n", 0);
     for (const MemberId node : {1u, 2u}) {
       const auto calls = pair.rig.calls(node);
       CHECK(calls.size() <= 256);
-      for (const ArrivedCall& call : calls) pair.rig.answer(node, call, ":1\r\n");
+      for (const ArrivedCall& call : calls) pair.rig.answer(node, call, "*1\r\n$1\r\na\r\n");
       answered += calls.size();
     }
     pair.rig.advance(2);
   }
   CHECK(answered == 2000);
-  for (const ConnId client : clients) CHECK(pair.rig.read(client) == ":2\r\n");
+  for (const ConnId client : clients) CHECK(pair.rig.read(client) == "*2\r\n$1\r\na\r\n$1\r\na\r\n");
 }
 
 TEST_CASE("Router.DBSIZE: does not wait for requests of other clients") {
@@ -305,6 +305,63 @@ TEST_CASE("Router.INFO: keyspace, memory and stats are sums over the nodes, the 
     INFO(line);
     CHECK(info.find(line) != std::string::npos);
   }
+}
+
+TEST_CASE("Router.INFO: clients that wait share the next requests, but none that has left", "[reports-shared]") {
+  TwoNodes pair;
+  const auto answer_with = [&](int keys) {
+    for (const MemberId node : {1u, 2u}) {
+      const ArrivedCall call = pair.call(node);
+      CHECK(call.header.slots.empty());
+      pair.rig.answer(node, call, bulk(concat("db0:keys=", keys, ",expires=0,avg_ttl=0\r\n")));
+    }
+  };
+  pair.rig.request(pair.client, {"INFO", "keyspace"});
+  std::vector<ConnId> later;
+  for (int i = 0; i < 100; ++i) {
+    later.push_back(pair.rig.connect());
+    pair.rig.send(later.back(), "INFO keyspace\r\nPING\r\n");
+  }
+  pair.rig.transport.disconnect(later.front());
+  later.erase(later.begin());
+  answer_with(1);
+  CHECK_THAT(pair.rig.read(pair.client), Catch::Contains("db0:keys=2,"));
+  CHECK(pair.rig.read(later.back()).empty());
+  answer_with(2);
+  for (const ConnId client : later)
+    CHECK_THAT(pair.rig.read(client), Catch::Contains("db0:keys=4,") && Catch::EndsWith("+PONG\r\n"));
+  CHECK(pair.rig.calls(1).empty());
+}
+
+TEST_CASE("Router.INFO: a silent node delays a crowd no longer than one client", "[reports-shared]") {
+  TwoNodes pair;
+  std::vector<ConnId> crowd;
+  for (size_t i = 0; i < 3 * SharedReports::kClientsMax; ++i) {
+    crowd.push_back(pair.rig.connect());
+    pair.rig.send(crowd.back(), "INFO keyspace\r\n");
+  }
+  pair.rig.advance((SharedReports::kWaitMax + kInfoWaitMax) / kMicrosPerMilli + 1);
+  CHECK(pair.rig.calls(1).size() == 4);
+  for (const ConnId client : crowd) CHECK_THAT(pair.rig.read(client), Catch::Contains("# Keyspace"));
+}
+
+TEST_CASE("Router.DBSIZE: only clients of the same database share a reply", "[reports-shared]") {
+  TwoNodes pair;
+  std::vector<ConnId> clients;
+  for (int i = 0; i < 10; ++i) {
+    clients.push_back(pair.rig.connect());
+    pair.rig.send(clients.back(), concat("SELECT ", i % 2, "\r\nDBSIZE\r\n"));
+  }
+  for (int round = 0; round < 2; ++round) {
+    const std::vector<ArrivedCall> calls[] = {pair.rig.calls(1), pair.rig.calls(2)};
+    for (const auto& asked : pair.rig.requests(kNoMember)) pair.rig.reply(kNoMember, asked.header.id, ":0\r\n", 0);
+    for (const MemberId node : {1u, 2u}) {
+      CHECK(calls[node - 1].size() == 2);
+      for (const ArrivedCall& call : calls[node - 1])
+        pair.rig.answer(node, call, concat(':', int{call.header.db}, "\r\n"));
+    }
+  }
+  for (size_t i = 0; i < clients.size(); ++i) CHECK(pair.rig.read(clients[i]) == concat("+OK\r\n:", i % 2 * 2, "\r\n"));
 }
 
 TEST_CASE("Router.INFO: a node that does not answer takes nothing from the counters") {

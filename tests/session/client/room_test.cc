@@ -67,6 +67,61 @@ TEST_CASE("Window: it fills a distant link, and builds little queue on a slow on
   CHECK(settled_window(100, 20'000) < 400'000);
 }
 
+// The most short requests that a window has in flight when it has settled, and the longest wait of one in microseconds.
+std::pair<size_t, Micros> settled_pipeline(Micros delay, Micros each) {
+  Window window;
+  std::deque<std::pair<Micros, Micros>> in_flight;
+  Micros now = 0, free_at = 0, longest = 0;
+  size_t most = 0;
+  for (uint64_t head = 0; head < 200'000;) {
+    if (head == 100'000) most = static_cast<size_t>(longest = 0);
+    while (!window.is_full(in_flight.size())) {
+      free_at = std::max(free_at, now) + each;
+      in_flight.emplace_back(now, free_at + delay);
+      window.add_requests(100, head + in_flight.size());
+    }
+    window.note_full(head, in_flight.size(), now);
+    most = std::max(most, in_flight.size());
+    const auto [sent_at, answered_at] = in_flight.front();
+    in_flight.pop_front();
+    now = answered_at;
+    longest = std::max(longest, now - sent_at);
+    window.advance(++head, in_flight.size(), now - sent_at, now);
+  }
+  return {most, longest};
+}
+
+TEST_CASE("Window: it takes more short requests only while they build little queue", "[client-window]") {
+  const auto [distant, wait] = settled_pipeline(4000, 1);
+  CHECK(distant >= 4000);
+  CHECK(wait <= 6500);
+
+  CHECK(settled_pipeline(20'000, 1).first == Window::kRequestsMax);
+  CHECK(settled_pipeline(100, 1).first == Window::kFirstRequests);
+  CHECK(settled_pipeline(4000, 20).first == Window::kFirstRequests);
+}
+
+TEST_CASE("Clients: a window grows only as far as the budget could take a reply to each request", "[client-window]") {
+  const auto [budget, expected] = GENERATE(table<int64_t, size_t>({{4, 1024}, {32, 2048}, {1024, 8192}}));
+  Rig rig;
+  rig.settings.set_system_memory({kOtherProcessBaseBytes + 4 * (budget << 20), true});
+  rig.set(Setting::maxmemory, "auto");
+  rig.backend.at_once = false;
+  std::string pipeline;
+  for (int i = 0; i < 50'000; ++i) pipeline += request("GET k");
+  rig.send(rig.connect(), pipeline);
+  size_t answered = 0, most = 0;
+  while (answered < rig.backend.seen.size()) {
+    const size_t sent = rig.backend.seen.size();
+    most = std::max(most, sent - answered);
+    rig.pass(4 * kMicrosPerMilli);
+    while (answered < sent) rig.clients.complete(rig.backend.seen[answered++].ticket, "$-1\r\n");
+    rig.turn();
+  }
+  CHECK(most <= expected);
+  CHECK(most > expected - kTurnRequestsMax);
+}
+
 TEST_CASE("Clients: long replies narrow a client's window, and short ones widen it again", "[client-window]") {
   Rig rig;
   const ConnId client = rig.connect();

@@ -104,7 +104,7 @@ TEST_CASE("Clients: commands that visit all clients or slots use up a turn, but 
   Rig rig;
   const std::vector<ConnId> conns = connect_many(rig, 300);
   const ConnId peer = rig.connect();
-  const std::string costly = request(GENERATE("CLIENT KILL MAXAGE 1000", "INFO clients", "DBSIZE"));
+  const std::string costly = request(GENERATE("CLIENT KILL MAXAGE 1000", "MEMORY STATS", "DBSIZE"));
   for (const ConnId conn : conns) rig.transport.receive(conn, costly);
   rig.transport.receive(peer, request("PEER x"));
   const auto is_answered = [&](ConnId conn) { return rig.transport.unsent(conn) > 0; };

@@ -201,6 +201,24 @@ TEST_CASE("INFO: a role that merges the figures of others gets it as a request")
   CHECK(text.find("\r\n# Server\r\nredis_version:7.4.6\r\n") != std::string::npos);
 }
 
+TEST_CASE("INFO: paused and subscribed clients count until they go on or leave", "[reports-shared]") {
+  Rig rig;
+  const ConnId admin = rig.connect(), writer = rig.connect(), leaver = rig.connect(), subscriber = rig.connect();
+  const auto counts = [&] {
+    const std::string text = info(rig, admin, "clients");
+    return concat(field(text, "blocked_clients"), ' ', field(text, "pubsub_clients"));
+  };
+  rig.ask(subscriber, "SUBSCRIBE a b");
+  rig.ask(admin, "CLIENT PAUSE 10000 WRITE");
+  for (const ConnId conn : {writer, leaver}) rig.ask(conn, "SET k v");
+  CHECK(counts() == "2 1");
+  for (const ConnId conn : {leaver, subscriber}) rig.transport.disconnect(conn);
+  rig.turn();
+  CHECK(counts() == "1 0");
+  rig.ask(admin, "CLIENT UNPAUSE");
+  CHECK(counts() == "0 0");
+}
+
 TEST_CASE("INFO: a watched key counts once, until its last watcher lets it go") {
   Rig rig;
   const ConnId admin = rig.connect();
