@@ -26,6 +26,7 @@ inline void load_lines_ahead(const void* address, size_t lines) {
 template <class Object>
 void load_whole(const Object& object) {
   const auto* const bytes = reinterpret_cast<const char*>(&object);
+#pragma GCC unroll 8
   for (size_t at = 0; at < sizeof(Object); at += kCacheLineBytes) load_ahead(bytes + at);
   if constexpr (alignof(Object) < kCacheLineBytes) load_ahead(bytes + sizeof(Object) - 1);
 }

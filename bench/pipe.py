@@ -11,7 +11,7 @@ import os
 import resource
 import tempfile
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 import servers
@@ -27,13 +27,16 @@ from slices import Figures, Rounds, alternate
 from tables import OURS, markdown, number, with_legend
 from zones import connect, enter_namespaces
 
-PARTS = ("loopback", "crowd", "neighbour", "overload", "distance")
+USUAL_PARTS = ("loopback", "neighbour", "overload", "distance")
+PARTS = (*USUAL_PARTS, "crowd")
 SMALL, LARGE = 64, 100_000  # bytes of a value
 BULK_REQUESTS = {SMALL: 80_000, LARGE: 600}
 LINK_KBIT, LINK_QUEUE_MS = 1_000_000, 5
 LINK_REQUESTS = 1000
 OVERLOAD_FACTOR, OVERLOAD_CLIENTS, OVERLOAD_SECONDS = 3, 50, 3.5
 CROWD_CLIENTS, CROWD_DEPTH, CROWD_PATIENCE_SECONDS, CROWD_SECONDS = 3000, 300, 0.5, 2
+CROWD_MEMORY_SCALE = 16  # of the chart's limits, so that the pipelines of the closed connections fit
+AS_HOST = ("--sharding", "no", "--router-inside", "yes")
 FEW_CLIENTS = 20  # They use the whole capacity, and none of them waits for long.
 USUAL_MS, USUAL_CALLS = 10, 20  # Latency is usual again when so many calls in a row are so quick.
 PATIENCE_SECONDS = 60
@@ -151,16 +154,21 @@ class Bench(contextlib.ExitStack):
         self.measure(sides, functools.partial(beside_pipeline, "SET", SMALL, 3 * BULK_REQUESTS[SMALL]),
                      p99=f"p99 of a small client beside SETs of {SMALL} bytes, {where}, ms")
 
+    @contextlib.contextmanager
+    def on_loopback(self, *settings: str, memory_scale: int = 1) -> Iterator[dict[str, Connect]]:
+        ours = [servers.Chainring(3, *settings, name=name, program=program, scale=memory_scale)
+                for name, program in self.programs.items()]
+        with servers.running([*ours, *self.peers]) as running:
+            yield {name: functools.partial(Client, one.port) for name, one in running.items()}
+
     def run(self, parts: Sequence[str]) -> None:
         print(markdown(self.header, []), end="")
-        if "loopback" in parts or "crowd" in parts:
-            ours = [servers.Chainring(3, name=name, program=program) for name, program in self.programs.items()]
-            with servers.running([*ours, *self.peers]) as running:
-                sides = {name: functools.partial(Client, one.port) for name, one in running.items()}
-                if "loopback" in parts:
-                    self.measure_bulk(sides, "loopback")
-                if "crowd" in parts:
-                    self.measure(sides, crowd, served="share of the capacity that a reconnecting crowd gets")
+        if "loopback" in parts:
+            with self.on_loopback() as sides:
+                self.measure_bulk(sides, "loopback")
+        if "crowd" in parts:
+            with self.on_loopback(*AS_HOST, memory_scale=CROWD_MEMORY_SCALE) as sides:
+                self.measure(sides, crowd, served="share of the capacity that a reconnecting crowd gets")
         self.network.throttle(self.routers_host, LINK_KBIT, burst_kb=256, queue_ms=LINK_QUEUE_MS)
         for verb in ("GET", "SET") if "neighbour" in parts else ():
             self.measure(self.clients_at(self.routers_host),
@@ -184,7 +192,7 @@ def cell(rounds: Rounds, figure: str, side: str) -> str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="./dev bench pipe", description=__doc__)
-    parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)} (default: all)")
+    parser.add_argument("parts", nargs="*", metavar="PART", help=f"{', '.join(PARTS)} (default: all but crowd)")
     parser.add_argument("--seconds", type=servers.positive, default=6,
                         help="for the rounds of a load, of which there are at least six (default: %(default)s)")
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
@@ -197,12 +205,12 @@ def main() -> None:
         parser.error("--before takes the path of a program")
     peers = servers.chosen_peers(parser, options)
     if options.write and (options.before or options.parts or not peers):
-        parser.error("--write needs a peer and all parts, and does not take --before")
+        parser.error("--write needs a peer, and takes neither parts nor --before")
     enter_namespaces()
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)  # for the crowd
     conditions = servers.conditions(peers)
     with Bench(options, peers) as bench:
-        bench.run(options.parts or PARTS)
+        bench.run(options.parts or USUAL_PARTS)
     legend = f"A ratio is Chainring's figure divided by the other's, with its 95 % interval. {conditions}"
     print(with_legend("", legend), end="")
     if options.write:

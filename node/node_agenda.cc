@@ -128,7 +128,7 @@ bool Node::has_unusual_work() const {
 }
 
 // This is all that routine traffic can cause [always-woken]. Any other event has woken all parts.
-void Node::wake_parts_with_work() {
+[[gnu::flatten]] void Node::wake_parts_with_work() {
   const bool has_unusual_client = sessions_.take_unusual();
   if (requests_.take_unusual() || has_unusual_client || has_unusual_work()) agenda_.wake_all();
   if (transactions_.is_active()) agenda_.wake(kTransactions);

@@ -31,8 +31,10 @@ char* write_line_end(char* at) {
 // Writes "<type><value>\r\n", and returns its end. REQUIRES: there is room for kHeaderBytesMax.
 char* write_header(char* at, char type, int64_t value) {
   *at = type;
-  if (value < 0 || value > 9) return write_line_end(std::to_chars(at + 1, at + kHeaderBytesMax - 2, value).ptr);
-  at[1] = static_cast<char>('0' + value);
+  if (value < 0 || value > 99) return write_line_end(std::to_chars(at + 1, at + kHeaderBytesMax - 2, value).ptr);
+  const auto small = static_cast<uint8_t>(value);
+  if (small > 9) *++at = static_cast<char>('0' + small / 10);
+  at[1] = static_cast<char>('0' + small % 10);
   return write_line_end(at + 2);
 }
 

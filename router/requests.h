@@ -50,7 +50,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] PublishingScripts& publishing_scripts() { return publishing_scripts_; }
   [[nodiscard]] Exports& exports() { return exports_; }
   [[nodiscard]] Placing placing() const { return {lock_prefixes_, table_.placement()}; }
-  void set_lock_prefixes(const std::vector<std::string>& prefixes) { lock_prefixes_ = prefixes; }
+  void set_lock_prefixes(const std::vector<std::string>& prefixes) { lock_prefixes_ = LockPrefixes(prefixes); }
   // The placement rules have changed. Holds the clients whose requests have to be routed again.
   void find_misplaced();
   // Its node says that it is under way. What its client has sent behind it waits as long.
@@ -185,7 +185,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   ExpiryHolds expiry_holds_{operations_};
   LockReplies lock_replies_{dispatcher_, table_};
   Micros timeout_ = 0;  // request-timeout-ms
-  std::vector<std::string> lock_prefixes_;
+  LockPrefixes lock_prefixes_;
   LocalReads local_reads_{clients_, links_, dispatcher_, table_, placing()};
   Plan plan_;
   protocol::RequestParser parser_;  // for requests that are routed again

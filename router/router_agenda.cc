@@ -77,7 +77,7 @@ void Router::fill_agenda() {
 }
 
 // This is all that plain requests and their replies can cause [always-woken]. Any other event has woken all parts.
-void Router::wake_parts_with_work() {
+[[gnu::flatten]] void Router::wake_parts_with_work() {
   if (clients_.take_unusual() || requests_.has_operations() || backpressure_.holds_any() ||
       requests_.flow().has_work() || stopping())
     return agenda_.wake_all();
@@ -85,7 +85,8 @@ void Router::wake_parts_with_work() {
   if (clients_.tracking().has_redirected()) agenda_.wake(kMessages);
   if (lock_waits_.any()) agenda_.wake(kLockWaits);
   agenda_.wake_by(kDispatcher, dispatcher_.next_tick());
-  agenda_.wake_by(kReplies, std::min(abandoned_reads_.next_tick(), spare_rooms_.next_tick()));
+  if (abandoned_reads_.has_work() || spare_rooms_.has_work())
+    agenda_.wake_by(kReplies, std::min(abandoned_reads_.next_tick(), spare_rooms_.next_tick()));
 }
 
 }  // namespace chainring::router

@@ -15,9 +15,9 @@ SlotDeduplication::Found SlotDeduplication::find(Incarnation sender, uint64_t nu
       return {Verdict::known, &answer};
     }
     if (number < known.answered_below) return {Verdict::expired, nullptr};
+    if (known.is_complete) return {Verdict::fresh, nullptr};
   }
-  // The writes of a sender may pass each other, so its present entry says nothing about the one that was forgotten.
-  const bool may_have_run = forgotten_for(now) > 0 && sent == Sent::again;
+  const bool may_have_run = sent == Sent::again && forgotten_for(now) > 0;
   return {may_have_run ? Verdict::expired : Verdict::fresh, nullptr};
 }
 
@@ -40,12 +40,14 @@ SlotDeduplication::Sender& SlotDeduplication::sender_for_writing(Incarnation sen
     if (!is_silent(*at, now)) return *at;
     drop(at);
   }
+  const bool was_complete = forgotten_for(now) == 0;
   if (senders_.size() == kSendersMax) forget_oldest_sender(now);
   senders_.reserve(senders_.size() + 1);  // no room ahead: there are 16384 tables, most of one or two senders
   Sender& made = senders_.emplace_back();
   bytes_ += made.bytes();
   made.id = sender;
   made.recorded_at = now - kSenderSilence;
+  made.is_complete = was_complete;
   return made;
 }
 

@@ -142,9 +142,12 @@ class SlotDeduplication {
     Micros wrote_at = 0;     // last
     Micros recorded_at = 0;  // when its last record was applied; at least kSenderSilence ago when there was none
     AnswerQueue answers;
-    uint32_t unrecorded = 0;                               // answers
-    uint32_t unrecorded_bytes = 0;                         // of their replies
-    uint32_t reply_bytes = 0;                              // of all answers
+    uint32_t unrecorded = 0;        // answers
+    uint32_t unrecorded_bytes = 0;  // of their replies
+    uint32_t reply_bytes = 0;       // of all answers
+    // The table cannot have forgotten an earlier entry of this sender. The numbers would say nothing about such an
+    // entry, because the writes of a sender may pass each other. A copy of the table does not have this flag.
+    bool is_complete = false;
     [[nodiscard]] size_t place_of(uint64_t number) const;  // the index of the first answer whose number is not below
     [[nodiscard]] size_t bytes() const { return sizeof(Sender) + answers.allocated_bytes() + reply_bytes; }
     void count(const Answer& answer);

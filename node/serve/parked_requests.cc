@@ -31,17 +31,17 @@ bool ParkedRequests::holds_back(const Request& request) const {
 }
 
 bool ParkedRequests::has_write_before(const Request& request) const {
-  if (!request.is_behind_all || !has_order(request)) return false;
+  if ((request.flow_flags & protocol::InFlow::kBehindAll) == 0 || !has_order(request)) return false;
   const auto first = writes_.lower_bound({request.slot, request.to.link, 0});
   return first != writes_.end() && *first < write_of(request);
 }
 
-bool ParkedRequests::has_writer(Slot slot) const {
+bool ParkedRequests::has_direct_writer(Slot slot) const {
   const auto writes = [](const auto& queue) {
     const std::list<Parked>& requests = queue.second->requests;
-    return !requests.empty() && !requests.front().request.to.reads && !requests.front().request.to.any_member;
+    return !requests.empty() && !requests.front().request.to.reads;
   };
-  return std::any_of(by_key_.lower_bound({slot, 0, 0}), by_key_.lower_bound({slot, ~ConnId{0}, UINT64_MAX}), writes);
+  return std::any_of(by_key_.lower_bound({slot, kNoConn, 0}), by_key_.upper_bound({slot, kNoConn, UINT64_MAX}), writes);
 }
 
 // Large requests have a limit of their own, so that one of them leaves room for all others. The budget of clients

@@ -45,8 +45,8 @@ class ParkedRequests {
   [[nodiscard]] bool holds_back(const Request& request) const;
   // See protocol::InFlow::kBehindAll.
   [[nodiscard]] bool has_write_before(const Request& request) const;
-  // Whether the first request of a queue for the slot may write.
-  [[nodiscard]] bool has_writer(Slot slot) const;
+  // Whether a parked request of a direct client for the slot may write.
+  [[nodiscard]] bool has_direct_writer(Slot slot) const;
   // `bytes_max` is the limit for the requests of routers.
   [[nodiscard]] bool has_room_for(const Request& request, size_t bytes_max) const;
 

@@ -26,17 +26,19 @@ class RequestSource;
 
 // A command, or a transaction: that has no `command`. Its views live until the call returns that gets it.
 struct Request : Execution {
+  Request() = default;
+  Request(RequestSource& from, std::string_view received) : source(&from), payload(received) {}
+
   RequestSource* source = nullptr;
   std::string_view payload;                    // one RESP request, or a transaction as in protocol/wire/transaction.h
   std::span<const protocol::SlotRange> slots;  // where the command runs when `slot` is kNoSlot
   Epoch epoch = 0;                             // of the slot, as a router knows it; with `slots`, its era
   uint64_t users_revision = 0;                 // by which a router has judged it
-  uint64_t since = 0;                          // see protocol::InFlow, as for the next two
-  bool is_probe = false;
-  bool is_behind_all = false;
-  uint16_t flags = 0;          // of protocol::RequestFlag
-  bool slot_is_fixed = false;  // a direct client's: the slot does not follow from its arguments
-  bool is_abandoned = false;   // nobody waits for its reply [abandoned-reads]
+  uint64_t since = 0;                          // see protocol::InFlow
+  uint8_t flow_flags = 0;                      // of protocol::InFlow::Flag
+  uint16_t flags = 0;                          // of protocol::RequestFlag
+  bool slot_is_fixed = false;                  // a direct client's: the slot does not follow from its arguments
+  bool is_abandoned = false;                   // nobody waits for its reply [abandoned-reads]
 
   [[nodiscard]] bool has(protocol::RequestFlag flag) const { return (flags & flag) != 0; }
   [[nodiscard]] bool is_direct() const { return to.link == kNoConn; }

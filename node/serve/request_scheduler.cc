@@ -144,7 +144,7 @@ bool RequestScheduler::lacks_log(std::span<const protocol::SlotRange> slots) con
 
 // Those that a pause does not hold any more. Once a transaction is decided, its locks keep readers waiting.
 bool RequestScheduler::has_writes_under_way(Slot slot) const {
-  return parked_.has_writer(slot) || parked_.has_writer(protocol::kNoSlot) || leader_.leads_write(slot);
+  return parked_.has_direct_writer(slot) || parked_.has_direct_writer(protocol::kNoSlot) || leader_.leads_write(slot);
 }
 
 // The coordinators' leader is asked with the next heartbeat, which leaves at once.

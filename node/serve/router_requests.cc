@@ -105,10 +105,8 @@ bool would_miss_keys(const Store& store, const Request& request) {
 
 void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_abandoned) {
   const protocol::Request& head = parsed.head;
-  Request request;
-  request.payload = parsed.payload;
   if (head.slot >= kSlotCount) return answer(sender.link, head.id, 0, ReplyStatus::bounced, {});
-  request.source = this;
+  Request request(*this, parsed.payload);
   request.is_abandoned = is_abandoned;
   request.flags = head.flags;
   request.epoch = head.epoch;
@@ -129,14 +127,18 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_
   const protocol::Judgement judged = head.judgement();
   request.users_revision = judged.revision;
   if (!judged.user.empty()) request.user = user_of_scripts(sessions_.users(), judged);
-  request.to = {this, sender.link, head.id, {}, view_.now.mono, 0, head.attempt, false, is_replica_read(head)};
+  request.to.receiver = this;
+  request.to.link = sender.link;
+  request.to.request = head.id;
+  request.to.came_at = view_.now.mono;
+  request.to.attempt = head.attempt;
+  request.to.any_member = is_replica_read(head);
   if (head.has_flow()) {
     request.to.flow = head.flow.client | kNamedFlow;
     request.since = head.flow.since;
     request.room = head.flow.room;
     request.expects_long_reply = head.flow.room > kOutputLowWater;
-    request.is_probe = (head.flow.flags & protocol::InFlow::kProbe) != 0;
-    request.is_behind_all = (head.flow.flags & protocol::InFlow::kBehindAll) != 0;
+    request.flow_flags = head.flow.flags;
   }
   parsed.batched != nullptr ? submit_command(request, parsed.batched) : submit_unbatched(request);
 }
@@ -161,17 +163,31 @@ bool RouterRequests::refuse_too_large(const Request& request) {
 
 [[gnu::flatten]] RequestSource::Admission RouterRequests::admit(Request& request) {
   request.stays = keeps_early_ && early_bytes_ < kEarlyBytesMax;
-  if (request.slot == protocol::kNoSlot) {  // [walks-repeat]
-    if (!has_other_users(request) && view_.serving() && request.epoch == view_.table.era() &&
-        !would_miss_keys(store_, request))
-      return Admission::head;
-    send_back(request, ReplyStatus::bounced);
-    return Admission::answered;
-  }
+  if (request.slot == protocol::kNoSlot) return admit_walk(request);
   const bool heads = !request.to.any_member || store_.chains().heads(request.slot, 0);
   const bool serves =
       request.to.any_member ? may_read(request, heads) : store_.chains().takes_request(request.slot, request.epoch);
-  if (!serves || !view_.serving() || has_other_users(request)) {
+  if (!serves || !view_.serving() || has_other_users(request)) return admit_in_flow(request, Admission::answered);
+  const Admission admission = heads ? Admission::head : Admission::member;
+  const bool is_usual = request.flow_flags == 0 && last_sender_ != nullptr && last_sender_->link == request.to.link &&
+                        last_sender_->spare_room != 0 && !last_sender_->stopped.may_stop(request.to, request.since);
+  if (!is_usual) return admit_in_flow(request, admission);
+  request.must_fit = false;
+  return admission;
+}
+
+// [walks-repeat]
+[[gnu::noinline]] RequestSource::Admission RouterRequests::admit_walk(const Request& request) {
+  if (!has_other_users(request) && view_.serving() && request.epoch == view_.table.era() &&
+      !would_miss_keys(store_, request))
+    return Admission::head;
+  send_back(request, ReplyStatus::bounced);
+  return Admission::answered;
+}
+
+// `admission` is `answered` if this node does not serve the request.
+[[gnu::noinline]] RequestSource::Admission RouterRequests::admit_in_flow(Request& request, Admission admission) {
+  if (admission == Admission::answered) {
     stop_flow(request.slot, request.to, ReplyStatus::bounced);
     return Admission::answered;
   }
@@ -181,11 +197,11 @@ bool RouterRequests::refuse_too_large(const Request& request) {
     return Admission::answered;
   }
   request.must_fit = sender.spare_room == 0 && request.room != protocol::kAnyRoom;
-  if (request.is_probe) [[unlikely]] {
-    request.is_probe = false;
+  if ((request.flow_flags & protocol::InFlow::kProbe) != 0) {
+    request.flow_flags ^= protocol::InFlow::kProbe;
     answer(request.to.link, request.to.request, request.slot, ReplyStatus::in_line, {});
   }
-  return heads ? Admission::head : Admission::member;
+  return admission;
 }
 
 // Whether the sender has missed a revocation [requests-state-revision], or knows more about the user of a script than

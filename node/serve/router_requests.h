@@ -171,6 +171,8 @@ class RouterRequests final : private RequestSource, private AnswerSink {
   }
   // With `bounced`, the first stops only the request's flow, and the second all flows of the slot.
   void send_back(Slot slot, const Destination& to, protocol::ReplyStatus status);
+  [[nodiscard]] Admission admit_walk(const Request& request);
+  [[nodiscard]] Admission admit_in_flow(Request& request, Admission admission);
   void stop_flow(Slot slot, const Destination& to, protocol::ReplyStatus status, std::string_view body = {});
   void keep_early(const Request& request);
   void try_early(KeyWaiters::Turn turn);

@@ -34,9 +34,13 @@ class StoppedFlows {
     newest_ = std::max(newest_, last);
   }
 
+  // A quick test that rules out stops() for most requests.
+  [[nodiscard]] bool may_stop(const Destination& to, uint64_t since) const {
+    return to.flow == 0 || (since != 0 && since <= newest_);
+  }
   // Whether the request has to go back too. `since`: see protocol::InFlow.
   [[nodiscard]] bool stops(Slot slot, const Destination& to, uint64_t since) const {
-    if (to.flow != 0) return since != 0 && since <= newest_ && has_stopped({slot, to.flow}, since);
+    if (to.flow != 0) return may_stop(to, since) && has_stopped({slot, to.flow}, since);
     const auto attempt = attempts_.find(slot);
     return !to.any_member && attempt != attempts_.end() && to.attempt <= attempt->second;
   }

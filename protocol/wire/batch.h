@@ -33,20 +33,22 @@ class Batch {
 
   explicit Batch(FrameType type) : type_(type) {}
 
-  // REQUIRES: the body is shorter than kRestOfFrame.
+  // It sets message.body_bytes. REQUIRES: the body is shorter than kRestOfFrame.
   template <class Message>
-  void add(Message message, std::string_view body) {
+  void add(Message&& message, std::string_view body) {
     message.body_bytes = static_cast<uint32_t>(body.size());
-    auto write = [this]<class... Field>(const Field&... fields) {
+    const size_t bytes_max = sizeof(Message) + body.size();  // without the fields of variable length
+    char* at = make_room(bytes_max);
+    auto write = [&]<class... Field>(const Field&... fields) {
       if constexpr (PlainNumbers<Field...>) {
-        char* at = extend((sizeof(Field) + ...));
         ((std::memcpy(at, &fields, sizeof(Field)), at += sizeof(Field)), ...);
       } else {
-        (append_encoded(fields), ...);
+        ((at = write_encoded(at, fields, bytes_max)), ...);
       }
     };
     message.fields(write);
-    append(body);
+    size_ = static_cast<size_t>(at - room_.data()) + body.size();
+    body.copy(at, body.size());
   }
   [[nodiscard]] bool empty() const { return size_ == 0; }
   [[nodiscard]] bool full() const { return size_ >= kFullBytes; }
@@ -61,14 +63,19 @@ class Batch {
   }
 
  private:
-  [[nodiscard]] char* extend(size_t bytes) {
-    size_ += bytes;
-    if (size_ > room_.size()) grow();
-    return room_.data() + size_ - bytes;
+  // Returns the end of the items.
+  [[nodiscard]] char* make_room(size_t bytes) {
+    if (size_ + bytes > room_.size()) grow(bytes);
+    return room_.data() + size_;
   }
-  [[gnu::noinline]] void grow() { room_.resize(size_ + kFullBytes / 4); }
-  void append(std::string_view bytes) { bytes.copy(extend(bytes.size()), bytes.size()); }
-  [[gnu::noinline]] void append_encoded(const auto& field) { append(encode(field)); }
+  [[gnu::noinline]] void grow(size_t bytes) { room_.resize(size_ + bytes + kFullBytes / 4); }
+  // Returns the end of the field, behind which there is room for `more` bytes.
+  [[gnu::noinline]] char* write_encoded(const char* at, const auto field, size_t more) {
+    const std::string bytes = encode(field);
+    size_ = static_cast<size_t>(at - room_.data());
+    char* const to = make_room(bytes.size() + more);
+    return to + bytes.copy(to, bytes.size());
+  }
 
   FrameType type_;
   std::vector<char> room_;  // begins with the items

@@ -24,6 +24,7 @@ class AbandonedReads {
     if (connections_.has_departure()) return review_at_;
     return dispatcher_.any_lacks_room() ? review_at_ + kReviewInterval : kNever;
   }
+  [[nodiscard]] bool has_work() const { return connections_.has_departure() || dispatcher_.any_lacks_room(); }
   void tick(Micros now);
 
  private:

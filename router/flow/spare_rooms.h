@@ -26,6 +26,7 @@ class SpareRooms {
     spares_[lane.member()].is_used = true;
     due_at_ = 0;
   }
+  [[nodiscard]] bool has_work() const { return due_at_ != kNever; }
   [[nodiscard]] Micros next_tick() const { return dispatcher_.states_room() ? due_at_ : kNever; }
 
   void tick(Micros now) {

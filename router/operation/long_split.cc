@@ -28,7 +28,7 @@ void LongSplit::start(Micros now) {
 
 LongSplit::Rules LongSplit::present_rules() const {
   const protocol::TableMessage& table = services_.table.message();
-  return {table.rules, table.move.era, placing_.lock_prefixes};
+  return {table.rules, table.move.era, placing_.lock_prefixes.list()};
 }
 
 // The dispatcher routes the legs again that it has already [agreed-slot].

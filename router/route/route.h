@@ -7,10 +7,12 @@
 // Thread-safety: these are pure functions.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/ids.h"
@@ -23,14 +25,33 @@ namespace chainring::router {
 
 using session::is_slot, session::kLockPlace, session::kPlaceCount, session::kRingPlace, session::Place;
 
+// The setting lock-prefixes. The first byte of a key settles most questions.
+class LockPrefixes {
+ public:
+  explicit LockPrefixes(std::vector<std::string> prefixes) : prefixes_(std::move(prefixes)) {
+    for (const std::string& prefix : prefixes_) initials_[static_cast<uint8_t>(prefix[0])] = true;
+  }
+
+  // `tag` is hash_tag(key).
+  [[nodiscard]] bool match(std::string_view key, std::string_view tag) const {
+    return !key.empty() && (initials_[static_cast<uint8_t>(key[0])] || initials_[static_cast<uint8_t>(tag[0])]) &&
+           protocol::has_lock_prefix(key, tag, prefixes_);
+  }
+  [[nodiscard]] const std::vector<std::string>& list() const { return prefixes_; }
+
+ private:
+  std::vector<std::string> prefixes_;
+  std::array<bool, 256> initials_ = {};
+};
+
 // What decides the place of a key: the lock prefixes and patterns first, then the placement rules. Neither is owned.
 struct Placing {
-  const std::vector<std::string>& lock_prefixes;
+  const LockPrefixes& lock_prefixes;
   const protocol::Placement& placement;
 
   [[nodiscard]] Place place_of(std::string_view key) const {
     const std::string_view tag = protocol::hash_tag(key);
-    const bool is_lock = protocol::has_lock_prefix(key, tag, lock_prefixes) || placement.makes_lock(key);
+    const bool is_lock = lock_prefixes.match(key, tag) || placement.makes_lock(key);
     return is_lock ? kLockPlace : placement.slot_of(key, tag);
   }
 };

@@ -35,6 +35,7 @@ void Connections::erase(Client& client) {
   discount(client);
   pipelines_.note_ended(client.replies.head() + client.replies.pending() - client.completed);
   set_listens(client, false);
+  set_expected_reply(client, 0);
   paused_ -= client.holds.has(HoldReason::pause) ? 1 : 0;
   no_touch_.erase(client.id);
   state_bytes_ -= client.memory.state_bytes;
@@ -115,9 +116,8 @@ void Connections::complete_split(Client& client, uint64_t position, const protoc
 [[gnu::noinline]] void Connections::note_long_reply(Client& client, size_t bytes) {
   client.window.note_reply(bytes);
   // The room that the next one gets ahead covers a long reply after a short one too [reply-room].
-  size_t& expected = client.memory.expected_reply;
-  expected = std::max(bytes / 3 * 4, expected / 4 * 3);
-  if (expected <= Window::kSmallReplyBytesMax) expected = 0;
+  const size_t expected = std::max(bytes / 3 * 4, client.memory.expected_reply / 4 * 3);
+  set_expected_reply(client, expected > Window::kSmallReplyBytesMax ? expected : 0);
 }
 
 [[gnu::noinline]] std::string_view Connections::handle_errors(Client& client, uint64_t position,

@@ -178,6 +178,12 @@ class Connections {
   // The work for all messages so far, as a TurnLine counts it [fan-out-yields].
   [[nodiscard]] uint64_t message_cost() const { return message_cost_; }
   void count_deliveries(size_t count, size_t bytes) { message_cost_ += count * (64 + std::min<size_t>(bytes, 4096)); }
+  // The room that the client's next reply gets ahead [reply-room].
+  void set_expected_reply(Client& client, size_t bytes) {
+    expecting_ -= std::exchange(client.memory.expected_reply, bytes) != 0 ? 1 : 0;
+    expecting_ += bytes != 0 ? 1 : 0;
+  }
+  [[nodiscard]] bool any_expects_reply() const { return expecting_ != 0; }
   void set_listens(Client& client, bool listens) {
     listening_ -= std::exchange(client.listens, listens) ? 1 : 0;
     listening_ += listens ? 1 : 0;
@@ -237,6 +243,7 @@ class Connections {
   size_t promised_bytes_ = 0;
   size_t state_bytes_ = 0;  // without the watched keys
   size_t listening_ = 0;
+  size_t expecting_ = 0;
   size_t paused_ = 0;
   PipelineQueue pipelines_;
   uint64_t replied_bytes_ = 0;

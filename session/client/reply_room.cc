@@ -20,7 +20,7 @@ bool exceeds_window(const Client& client, size_t bytes) {
 size_t ReplyRoom::note_declined(ClientId id, size_t bytes) {
   const size_t needed = as_room(bytes) + size_t{as_room(bytes)} / 8;
   if (Client* const client = connections_.find(id))
-    client->memory.expected_reply = std::max(client->memory.expected_reply, needed);
+    connections_.set_expected_reply(*client, std::max(client->memory.expected_reply, needed));
   return needed;
 }
 

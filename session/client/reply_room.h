@@ -28,6 +28,7 @@ class ReplyRoom {
     const Client* const client = connections_.find(id);
     return client == nullptr ? 0 : client->memory.expected_reply;
   }
+  [[nodiscard]] bool any_expected() const { return connections_.any_expects_reply(); }
   // A node has declined a reply of this size. Returns the room that the request needs.
   [[nodiscard]] size_t note_declined(ClientId id, size_t bytes);
 

@@ -5,8 +5,8 @@
 namespace chainring::session {
 namespace {
 
-// A round should take half as long again as the quickest reply. A few long requests or replies leave gaps between them,
-// so the bytes of a window may queue for this time more.
+// A round of bytes should take half as long again as the quickest reply, and this time more. Short requests flow more
+// evenly, so their number gets only a third more than the quickest reply.
 constexpr Micros kQueueingDelay = 5 * kMicrosPerMilli;
 // A reply that takes longer has waited behind those of other clients.
 constexpr Micros kQuickestMax = 50 * kMicrosPerMilli;

@@ -54,7 +54,7 @@ class Tracking {
   [[nodiscard]] size_t clients() const { return clients_.size(); }
   [[nodiscard]] size_t keys() const { return keys_.size(); }
   [[nodiscard]] size_t items() const { return items_; }  // each key counts for each of its readers
-  [[nodiscard]] size_t bytes() const;  // of the keys and their readers
+  [[nodiscard]] size_t bytes() const;                    // of the keys and their readers
 
   // Note the keys of a request, and return whether its client caches what it reads. REQUIRES: tracks().
   [[nodiscard]] bool track_request(Ticket ticket, const protocol::CommandSpec& command,

@@ -176,7 +176,7 @@ bool Dispatcher::try_send(SlotGate& gate, Outstanding& request, bool to_any_memb
 // [reply-room]. Without the expected room, only the first request of a flow leaves, because its reply may be short. The
 // others would come back with it.
 bool Dispatcher::has_room(Outstanding& request) {
-  if (!knows_flows_ || request.grant.reserved != 0) return true;
+  if (!knows_flows_ || (!room_->any_expected() && !request.lacks_room) || request.grant.reserved != 0) return true;
   if (request.lacks_room) return false;
   return !is_slot(request.place) || room_->reserve_ahead(request.to.ticket, request.grant) ||
          own_before(request) == nullptr;
@@ -189,11 +189,13 @@ void Dispatcher::release_room(ClientId client, ReplyGrant& grant) {
 }
 
 void Dispatcher::send(SlotGate& gate, Outstanding& request, Lane& lane, Stage stage) {
-  if (request.number == 0 && request.is_write()) gate.give_number(request);
-  gate.name_flows(knows_flows_ && is_slot(request.place));
+  const Place place = request.place;
+  const bool is_write = request.is_write();
+  if (is_write && request.number == 0) gate.give_number(request);
+  gate.name_flows(knows_flows_ && is_slot(place));
   gate.sent(request, stage);
   request.sent_at = now_;
-  protocol::Request header = gate.header(request.place, request);
+  protocol::Request header = gate.header(place, request);
   if (judge_ != nullptr) {
     header.flags |= protocol::kRequestJudged;
     header.judged.revision = judge_->users().list().revision;
@@ -203,22 +205,21 @@ void Dispatcher::send(SlotGate& gate, Outstanding& request, Lane& lane, Stage st
     header.db |= protocol::kFlowInDb;
     header.flow = flow_of(gate, request, lane);
   }
-  if (request.no_touch && is_slot(request.place) && lane.version() >= kGrowthVersion)
-    header.db |= protocol::kNoTouchInDb;
-  const std::span<Lane* const> chain = lanes_.chain(request.place);
-  if (request.is_write()) {
+  if (request.no_touch && is_slot(place) && lane.version() >= kGrowthVersion) header.db |= protocol::kNoTouchInDb;
+  const std::span<Lane* const> chain = lanes_.chain(place);
+  if (is_write) {
     // A head that seems to be alone may know of a tail by now, to which this router has closed the link.
     const Lane& tail = *chain.back();
     const bool head_answers = !tail.open() || &tail == &lane;
     request.tail = head_answers ? lane.member() : tail.member();
     if (head_answers) header.flags |= protocol::kRequestHeadAnswers;
     // [unchanged-waits-alone]
-    if (request.own_previous == nullptr && !gate.has_unknown_outcome() && is_slot(request.place) &&
+    if (request.own_previous == nullptr && !gate.has_unknown_outcome() && is_slot(place) &&
         (request.flags & protocol::kRequestSpans) == 0 && lane.version() >= kGrowthVersion)
       header.flags |= protocol::kFirstOfClient;
   }
   if ((request.flags & protocol::kRequestWrite) == 0) ++(&lane == chain.front() ? reads_.at_heads : reads_.at_others);
-  if (!is_slot(request.place)) return send_to_leader(request, header, lane);
+  if (!is_slot(place)) return send_to_leader(request, header, lane);
   lane.send_in_batch(request, header, request.bytes);
   request.since = header.flow.since != 0 ? header.flow.since : request.id;
 }

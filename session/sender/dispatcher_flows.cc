@@ -48,11 +48,12 @@ size_t Dispatcher::advance(Flow& flow, Micros now) {
   if (!quarantine_.empty() || forbidden_ > 0) give_up_refused(gate, flow);
   if (flow.is_stopped) {
     if (flow.has_in_flight()) return 0;
-    take_numbers_back(gate, flow);
+    if (is_slot(flow.place)) take_numbers_back(gate, flow);
     flow.is_stopped = false;
   }
   const size_t sent = send_parked(gate, flow, now);
-  if (flow.first == nullptr || (!flow.is_probing && flow.find(Stage::parked) == nullptr)) {
+  // A flow that probes for its gate keeps its turn.
+  if (flow.first == nullptr || (!flow.is_probing && !gate.is_closed() && flow.find(Stage::parked) == nullptr)) {
     flows_.remove(flow);
     gates_.remove_parked_flow(gate);
   }

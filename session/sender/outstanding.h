@@ -143,7 +143,7 @@ struct Outstanding : InFlight {
   [[nodiscard]] bool out() const { return lane != nullptr; }
   // A read with a number is sent and retried as a write [numbered-reads].
   [[nodiscard]] bool is_write() const { return number != 0 || (flags & protocol::kRequestWrite) != 0; }
-  [[nodiscard]] bool may_have_written() const { return is_write() && may_have_run; }
+  [[nodiscard]] bool may_have_written() const { return may_have_run && is_write(); }
   [[nodiscard]] bool is_numbered_read() const { return number != 0 && (flags & protocol::kRequestWrite) == 0; }
   [[nodiscard]] bool may_be_replica_read() const { return (flags & protocol::kRequestAnyMember) != 0 && number == 0; }
   [[nodiscard]] RawRequest raw() const { return {bytes, (flags & protocol::kRequestTransaction) != 0}; }

@@ -129,7 +129,8 @@ TEST_CASE(
   log.record(9000, 6, 5, 100, "x", kThen + 2000);
   CHECK(log.find(9000, 5, kAgain, kThen).verdict == Verdict::expired);
   CHECK(log.find(9000, 6, kAgain, kThen).verdict == Verdict::known);
-  CHECK(log.find(9000, 7, kAgain, kThen).verdict == Verdict::fresh);
+  CHECK(log.find(9000, 7, kAgain, kThen).verdict == Verdict::expired);  // it may have passed the write number 6
+  CHECK(log.find(9000, 7, kOnce, kThen).verdict == Verdict::fresh);
 }
 
 TEST_CASE("SlotDeduplication.note: counts as writing, so that whoever wrote earlier is forgotten first") {

@@ -91,7 +91,8 @@ struct FlowsScene : Scene {
   std::map<uint32_t, uint64_t> runs;
 };
 
-TEST_CASE_METHOD(FlowsScene, "Flows: other clients pass one that waits for a key", "[clients-wait-apart][client-order]") {
+TEST_CASE_METHOD(FlowsScene, "Flows: other clients pass one that waits for a key",
+                 "[clients-wait-apart][client-order]") {
   lock_keys({"a"});
   write(7, {"INCR", "a"});
   write(7, {"INCR", "b"});

@@ -13,7 +13,7 @@
 namespace chainring::router {
 namespace {
 
-const std::vector<std::string> kPrefixes = protocol::parse_lock_prefixes("lock:,redlock:");
+const LockPrefixes kPrefixes(protocol::parse_lock_prefixes("lock:,redlock:"));
 
 protocol::Placement placement_by(const std::vector<std::string>& patterns) {
   return protocol::Placement(*protocol::PlacementRules::compile(patterns));
