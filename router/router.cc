@@ -323,6 +323,7 @@ void Router::note_answer(Lane& lane, const Outstanding& request, size_t bytes) {
   agenda_.wake_all();
   if (item->kind != InFlight::Kind::slots_call) return on_item_lost(*item, lane);
   auto& call = static_cast<SlotsCall&>(*item);
+  if (reply.answered.empty() || body.size() > call.room) spare_rooms_.note_use(lane);
   Operation& operation = *call.owner;
   operation.answer_call(call, reply, body, now_.mono);
   operations_.retire_if_finished(operation);

@@ -40,14 +40,13 @@ SlotDeduplication::Sender& SlotDeduplication::sender_for_writing(Incarnation sen
     if (!is_silent(*at, now)) return *at;
     drop(at);
   }
-  const bool was_complete = forgotten_for(now) == 0;
   if (senders_.size() == kSendersMax) forget_oldest_sender(now);
   senders_.reserve(senders_.size() + 1);  // no room ahead: there are 16384 tables, most of one or two senders
   Sender& made = senders_.emplace_back();
   bytes_ += made.bytes();
   made.id = sender;
   made.recorded_at = now - kSenderSilence;
-  made.is_complete = was_complete;
+  made.is_complete = forgotten_for(now) == 0;
   return made;
 }
 

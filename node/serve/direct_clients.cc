@@ -334,10 +334,6 @@ void DirectClients::submit_to_all_slots(Request& request) {
   if (written_ != nullptr) written_->add_all();
   const session::Ticket ticket = request.to.ticket;
   if (!request.to.reads || engine::has_pages(request.command->id)) walks_.try_emplace(ticket.client, request);
-  if (request.command->id == protocol::CommandId::keys) {  // [reply-room]
-    request.expects_long_reply = true;
-    declined_[ticket.client] = engine::kKeyPageBytes;
-  }
   requests_.submit(request);
   if (Walk* const walk = walk_of(ticket)) {
     walk->holds = true;
@@ -387,9 +383,15 @@ void DirectClients::release_all(const Destination& to, std::span<const protocol:
                                 std::string_view reply) {
   Walk* const walk = walk_of(to.ticket);
   if (walk == nullptr) return complete(to.ticket, reply);
-  walk->slots.add(reply, slots);
-  if (walk->slots.ended()) return complete(to.ticket, *offer(walk->slots.reply()));
-  walk->begun = true;
+  if (to.reads && reply.size() > session::Window::kLightBytesMax &&
+      !clients_.reply_room().allows(to.ticket, reply.size())) {
+    declined_[to.ticket.client] = reply.size();  // The page is read again when there is room [reply-room].
+    walk->request.expects_long_reply = true;
+  } else {
+    walk->slots.add(reply, slots);
+    if (walk->slots.ended()) return complete(to.ticket, *offer(walk->slots.reply()));
+    walk->begun = true;
+  }
   walk->request.to.came_at = view_.now.mono;  // each part has request-timeout-ms
   walks_due_.push_back(to.ticket.client);
 }

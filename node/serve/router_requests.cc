@@ -378,6 +378,7 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload, boo
   if (!whole || protocol::may_write(*request.command) || !engine::Database::runs(request.command->id)) {
     return release_all(request.to, served, "-ERR a peer forwarded a command that nodes do not run\r\n");
   }
+  if (head.room != protocol::kAnyRoom) sender_of(link).rooms_of_walks[head.id] = head.room;
   requests_.submit(request);
 }
 
@@ -522,6 +523,11 @@ void RouterRequests::unsettled(Slot slot, const Destination& to) {
 
 void RouterRequests::release_all(const Destination& to, std::span<const protocol::SlotRange> slots,
                                  std::string_view reply) {
+  if (const auto sender = senders_.find(to.link); sender != senders_.end()) {
+    const auto room = sender->second.rooms_of_walks.extract(to.request);
+    if (room && reply.size() > room.mapped() && !sender->second.take_spare_room(reply.size() - room.mapped()))
+      return release_all(to, {}, concat(':', reply.size(), "\r\n"));  // [reply-room]
+  }
   reply_frames_.send(to.link, protocol::FrameType::slots_reply,
                      protocol::SlotsReply{to.request, {slots.begin(), slots.end()}}, reply);
 }

@@ -44,7 +44,8 @@ class RouterRequests final : private RequestSource, private AnswerSink {
     size_t waiting_for_link = 0;  // parked requests
     // A parked request may run when Transport::backlog_sent() exceeds this. It is empty until one finds the link full.
     std::optional<uint64_t> clears_at = {};
-    bool has_blocked_input = false;  // such input has its turn first
+    bool has_blocked_input = false;                    // such input has its turn first
+    std::map<uint64_t, uint32_t> rooms_of_walks = {};  // of unanswered KEYS and SCAN, by the id of the request
 
     // A reply that does not fit uses the spare room up too.
     [[nodiscard]] bool take_spare_room(uint64_t bytes) {

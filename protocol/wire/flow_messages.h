@@ -37,10 +37,10 @@ struct SpareRoom {
 // it has not read yet. The ids ascend.
 struct AbandonedReads {
   std::vector<uint64_t> ids;
-  void fields(auto& a) {
-    std::vector<uint64_t> held, released;  // Only a router before kGrowthVersion fills them. Nodes need not obey.
-    a(held, released, ids);
-  }
+  // Only a router before kGrowthVersion fills these two, and a node need not obey them.
+  std::vector<uint64_t> held = {};
+  std::vector<uint64_t> released = {};
+  void fields(auto& a) { a(held, released, ids); }
 };
 
 inline constexpr std::string_view kAbandonedRead =

@@ -420,7 +420,7 @@ struct SlotsRequest {
   uint64_t users_revision = 0;  // see Judgement
   uint64_t era = 0;             // KeyMove::era at the sender; a node in another one answers for no slot [walks-repeat]
   uint64_t page = 0;            // a position within the slot; 0 if there are several slots [paged-keys]
-  uint32_t room = kAnyRoom;     // of a joint read, which is declined if its reply is longer [reply-room]
+  uint32_t room = kAnyRoom;     // [reply-room]
   void fields(auto& a) {
     a(id, db, flags, slots, users_revision);
     if ((flags & kHasEra) != 0) a(era);
@@ -428,7 +428,8 @@ struct SlotsRequest {
     if ((flags & kHasRoom) != 0) a(room);
   }
 };
-// The RESP reply for the slots in `answered` follows. The sender of the request asks again for the others.
+// The RESP reply for the slots in `answered` follows. The sender of the request asks again for the others. If the
+// reply to KEYS or SCAN exceeds its room, no slot is answered, and its length follows as a RESP integer.
 struct SlotsReply {
   uint64_t id = 0;
   std::vector<SlotRange> answered;

@@ -60,7 +60,7 @@ void Fanout::start(Micros now) {
 // Sends one call to each linked head, for its open slots that no call has asked for yet. A head finishes the
 // slots that have begun before it gets others.
 void Fanout::ask(Micros now) {
-  if (names_ && !reserve_room(engine::kKeyPageBytes, now)) return retry_.schedule(now);
+  if (names_ && !reserve_room(count_heads(), now)) return retry_.schedule(now);
   SlotsOfLanes slots_of;
   std::set<const Lane*> paging;
   for (const auto& [slot, page] : pages_) paging.insert(services_.links.lane(slot));
@@ -83,6 +83,17 @@ void Fanout::ask(Micros now) {
   asked_ == open_ ? retry_.stop() : retry_.schedule(now);
 }
 
+// Those that have open slots.
+size_t Fanout::count_heads() const {
+  std::set<const Lane*> heads;
+  const Lane* before = nullptr;
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
+    const Lane* const lane = open_[slot] ? services_.links.lane(static_cast<Place>(slot)) : before;
+    if (std::exchange(before, lane) != lane) heads.insert(lane);
+  }
+  return heads.size();
+}
+
 void Fanout::put_back(const SlotsCall& call) {
   for_each_slot(call.slots, [this](Slot slot) { asked_.reset(slot); });
 }
@@ -101,6 +112,7 @@ uint32_t Fanout::settle(const SlotsCall& call, const protocol::SlotsReply& reply
 
 void Fanout::call_answered(SlotsCall& call, const protocol::SlotsReply& reply, std::string_view body, Micros now) {
   put_back(call);
+  if (note_if_too_long(reply, body)) return retry_.retry_now(now);
   const bool may_be_page =
       has_pages_ && !reply.answered.empty() && protocol::contains(call.slots, reply.answered[0].first);
   const std::optional<uint64_t> page = may_be_page ? engine::take_next_page(body) : std::nullopt;

@@ -34,6 +34,7 @@ class Fanout final : public Operation {
   [[nodiscard]] Micros next_attempt() const override { return std::min(deadline_, retry_.due()); }
   void ask(Micros now);
   void abandon_moved_calls();
+  [[nodiscard]] size_t count_heads() const;
   void put_back(const SlotsCall& call);
   uint32_t settle(const SlotsCall& call, const protocol::SlotsReply& reply);
   void take_from_slots(std::string_view reply, uint32_t slots);

@@ -59,10 +59,21 @@ void Operation::release_memory() {
   services_.clients.reply_room().release(ticket_.client, grant_);
 }
 
-bool Operation::reserve_room(size_t bytes, Micros now) {
+bool Operation::note_if_too_long(const protocol::SlotsReply& reply, std::string_view body) {
+  const auto bytes = reply.answered.empty() ? protocol::take_number(':', body) : std::nullopt;
+  if (!bytes || *bytes < 0) return false;
+  call_room_ = std::max(call_room_, session::ReplyRoom::needed_for(static_cast<size_t>(*bytes)));
+  return true;
+}
+
+bool Operation::reserve_room(size_t calls, Micros now) {
+  if (!services_.dispatcher.states_room()) return true;
+  constexpr uint32_t kUnreserved = session::ReplyRoom::unreserved(true).room;
+  if (call_room_ == protocol::kAnyRoom) call_room_ = kUnreserved;
   session::ReplyRoom& room = services_.clients.reply_room();
   room.release(ticket_.client, grant_);
-  if (bytes <= session::Window::kLightBytesMax || room.reserve(ticket_, bytes, grant_)) return true;
+  if (call_room_ == kUnreserved || room.reserve(ticket_, calls * call_room_, session::ReplyRoom::For::part, grant_))
+    return true;
   wait_until(now + services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli);
   return false;
 }
@@ -147,6 +158,8 @@ void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRa
   if (header.era != 0) header.flags |= protocol::SlotsRequest::kHasEra;
   if (page) header.flags |= protocol::SlotsRequest::kHasPage;
   header.page = page.value_or(0);
+  header.room = call->room = call_room_;
+  if (header.room != protocol::kAnyRoom) header.flags |= protocol::SlotsRequest::kHasRoom;
   header.users_revision = services_.clients.users().list().revision;
   lane.send(*call, protocol::FrameType::slots_request, header, bytes);
 }

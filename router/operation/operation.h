@@ -60,7 +60,8 @@ struct SlotsCall : InFlight {
   SlotsCall() : InFlight(Kind::slots_call) {}
 
   Operation* owner = nullptr;
-  uint32_t tag = 0;  // for the owner's use
+  uint32_t tag = 0;                    // for the owner's use
+  uint32_t room = protocol::kAnyRoom;  // [reply-room]
   std::vector<protocol::SlotRange> slots;
 };
 
@@ -169,9 +170,11 @@ class Operation : public session::LegOwner {
                  std::optional<uint64_t> page = {});
   [[nodiscard]] std::list<SlotsCall>& calls() { return calls_; }  // those that are not in flight any more included
   void forget_calls();
-  // Reserves room for the replies to the next calls, in the place of the last ones [reply-room]. If it returns false,
-  // the deadline has moved, and the caller tries again later.
-  [[nodiscard]] bool reserve_room(size_t bytes, Micros now);
+  // Reserves room for the replies to so many further calls, in the place of the last ones [reply-room]. If it returns
+  // false, the deadline has moved, and the caller tries again later. The calls of other operations take any reply.
+  [[nodiscard]] bool reserve_room(size_t calls, Micros now);
+  // Returns whether the reply says that it has exceeded its room. Later calls then get more.
+  [[nodiscard]] bool note_if_too_long(const protocol::SlotsReply& reply, std::string_view body);
   // The parts of the reply that it has gathered take so many bytes. They count like replies that come early.
   void count_parts(size_t bytes);
 
@@ -194,6 +197,7 @@ class Operation : public session::LegOwner {
   SharedBytes kept_request_;    // one of these two is empty
   RequestDigest digest_;
   session::ReplyGrant grant_;
+  uint32_t call_room_ = protocol::kAnyRoom;
   size_t part_bytes_ = 0;
   uint32_t open_legs_ = 0;
   bool answered_ = false;

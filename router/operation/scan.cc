@@ -74,8 +74,6 @@ void Scan::continue_walk(Micros now) {
 // Calls the members that serve the slots from the cursor on, up to the first slot that is not served: only the head of
 // the first run, or all heads.
 void Scan::ask_heads(Micros now) {
-  constexpr uint64_t kNameBytes = 32, kNamesMax = 65'536;
-  if (!reserve_room(std::min(scan_->count, kNamesMax) * kNameBytes, now)) return wait_for_head(now);
   SlotsOfLanes slots_of;
   const uint32_t first = Cursor::unpack(cursor_).slot;
   uint32_t slot = first;
@@ -91,10 +89,10 @@ void Scan::ask_heads(Micros now) {
     }
     before = lane;
   }
-  if (slots_of.empty()) return wait_for_head(now);
+  if (slots_of.empty() || !reserve_room(slots_of.size(), now)) return wait_for_head(now);
   retry_.stop();
   limit_ = begin_of(slot);
-  count_reached_ = false;
+  count_reached_ = lacked_room_ = false;
   round_.clear();
   missing_ = slots_of.size();
   for (auto& [lane, slots] : slots_of) send_call(*lane, 0, std::move(slots), command());
@@ -145,6 +143,7 @@ std::optional<Scan::Found> Scan::parse_found(std::string_view reply) {
 
 void Scan::call_answered(SlotsCall& call, const protocol::SlotsReply& reply, std::string_view body, Micros now) {
   if (!reply.answered.empty() && !take(call, reply, body)) return;
+  lacked_room_ |= note_if_too_long(reply, body);
   if (reply.answered.empty()) limit_ = std::min(limit_, begin_of(call.slots.front().first));
   end_call(now);
 }
@@ -178,10 +177,16 @@ void Scan::call_lost(SlotsCall& call, Micros now) {
 }
 
 void Scan::end_call(Micros now) {
+  if (round_.size() > session::Window::kLightBytesMax) count_parts(elements_.size() + round_.size());
   if (--missing_ == 0) end_round(now);
 }
 
 void Scan::end_round(Micros now) {
+  if (lacked_room_) {
+    round_ = std::string();
+    count_parts(elements_.size());
+    return continue_walk(now);
+  }
   if (limit_ <= cursor_) return wait_for_head(now);
   if (!keep_reached(round_)) return answer_error(kMalformedScanReply);
   const bool gap = wide_ && !count_reached_ && limit_ < engine::kLockCursorsBegin;

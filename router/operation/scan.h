@@ -73,6 +73,7 @@ class Scan final : public Operation {
   // The state of the present round of calls.
   size_t missing_ = 0;
   uint64_t limit_ = 0;          // the position that all of them have reached
+  bool lacked_room_ = false;    // the round has to be repeated with more
   bool count_reached_ = false;  // one head has done the work that COUNT asks for
   std::string round_;           // the elements found in this round
   RetryTimer retry_;

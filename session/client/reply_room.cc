@@ -16,18 +16,21 @@ bool exceeds_window(const Client& client, size_t bytes) {
 
 }  // namespace
 
-// The value may grow before the request runs again.
+uint32_t ReplyRoom::needed_for(size_t bytes) {
+  return std::min(as_room(as_room(bytes) + size_t{as_room(bytes)} / 8), protocol::kAnyRoom - 1);
+}
+
 size_t ReplyRoom::note_declined(ClientId id, size_t bytes) {
-  const size_t needed = as_room(bytes) + size_t{as_room(bytes)} / 8;
+  const size_t needed = needed_for(bytes);
   if (Client* const client = connections_.find(id))
     connections_.set_expected_reply(*client, std::max(client->memory.expected_reply, needed));
   return needed;
 }
 
 // Half of what unread replies leave of the budget. So long replies always leave room for shorter ones.
-size_t ReplyRoom::common() const {
+size_t ReplyRoom::common(bool counts_early) const {
   const Room::Replies replies = room_.replies();
-  return left_of(left_of(room_.budget(), replies.unread) / 2, replies.early + reserved_);
+  return left_of(left_of(room_.budget(), replies.unread) / 2, (counts_early ? replies.early : 0) + reserved_);
 }
 
 size_t ReplyRoom::own(const Client& client) const {
@@ -47,8 +50,8 @@ bool ReplyRoom::waits_for_itself(const Client& client, bool is_next) const {
 bool ReplyRoom::may_pass(Ticket ticket, size_t bytes) const {
   const Client* const last = connections_.find_alive(passing_.client);
   if (last != nullptr && last->replies.is_first(passing_.position) &&
-      (last->memory.reply_room | last->memory.part_bytes) != 0)
-    return last->id == ticket.client;
+      (last->memory.reply_room | last->memory.part_bytes) != 0 && last->id != ticket.client)
+    return false;
   const Room::Replies replies = room_.replies();
   return replies.unread + reserved_ + 2 * bytes <= room_.budget() || replies.unread <= room_.budget() / 4;
 }
@@ -84,7 +87,7 @@ uint32_t ReplyRoom::left_for(Ticket ticket) const {
   return as_room(std::max({least, own(*client), room_.lacks_room_for_replies() ? 0 : common()}));
 }
 
-bool ReplyRoom::reserve(Ticket ticket, size_t bytes, ReplyGrant& grant) {
+bool ReplyRoom::reserve(Ticket ticket, size_t bytes, For reply, ReplyGrant& grant) {
   Client* const client = connections_.find_alive(ticket.client);
   if (client == nullptr) {
     grant.room = protocol::kAnyRoom;
@@ -92,7 +95,8 @@ bool ReplyRoom::reserve(Ticket ticket, size_t bytes, ReplyGrant& grant) {
   }
   const bool is_next = client->replies.is_first(ticket.position);
   if (waits_for_itself(*client, is_next) || (!is_next && exceeds_window(*client, bytes))) return false;
-  if (bytes <= std::max(own(*client), common())) {
+  // A whole reply that leaves at once does not wait for early ones, which may stay until their clients have read.
+  if (bytes <= std::max(own(*client), common(!is_next || reply == For::part))) {
     take(*client, {as_room(bytes), as_room(bytes)}, grant);
   } else if (is_next && may_pass(ticket, bytes)) {
     passing_ = ticket;
@@ -106,7 +110,7 @@ bool ReplyRoom::reserve(Ticket ticket, size_t bytes, ReplyGrant& grant) {
 
 bool ReplyRoom::allows(Ticket ticket, size_t bytes) {
   ReplyGrant grant;
-  const bool is_granted = reserve(ticket, bytes, grant);
+  const bool is_granted = reserve(ticket, bytes, For::whole, grant);
   release(ticket.client, grant);
   return is_granted;
 }

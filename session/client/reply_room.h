@@ -18,6 +18,11 @@ class ReplyRoom {
   ReplyRoom(const Environment& env, Connections& connections, Room& room)
       : env_(env), connections_(connections), room_(room) {}
 
+  // A part of a reply stays in memory until the others have come.
+  enum class For : uint8_t { whole, part };
+
+  // The room for a reply that was declined at this length. The value may grow before the request runs again.
+  [[nodiscard]] static uint32_t needed_for(size_t bytes);
   // Every request has this room. `is_only`: its client has no other one, so the socket takes the reply at once.
   [[nodiscard]] static constexpr ReplyGrant unreserved(bool is_only) {
     return {static_cast<uint32_t>(is_only ? Window::kLightBytesMax : Window::kSmallReplyBytesMax)};
@@ -38,7 +43,7 @@ class ReplyRoom {
   [[nodiscard]] bool reserve_ahead(Ticket ticket, ReplyGrant& grant) {
     return expected(ticket.client) <= grant.room || reserve_expected(ticket, grant);
   }
-  [[nodiscard]] bool reserve(Ticket ticket, size_t bytes, ReplyGrant& grant);
+  [[nodiscard]] bool reserve(Ticket ticket, size_t bytes, For reply, ReplyGrant& grant);
   // The reply has come, or is not going to.
   void release(ClientId id, ReplyGrant& grant) {
     if (grant.reserved != 0) give_back(id, grant);
@@ -60,7 +65,7 @@ class ReplyRoom {
   void give_back(ClientId id, ReplyGrant& grant);
   void take(Client& client, ReplyGrant granted, ReplyGrant& grant);
   [[nodiscard]] uint32_t left_for(Ticket ticket) const;
-  [[nodiscard]] size_t common() const;
+  [[nodiscard]] size_t common(bool counts_early = true) const;
   [[nodiscard]] size_t own(const Client& client) const;
   [[nodiscard]] bool waits_for_itself(const Client& client, bool is_next) const;
   [[nodiscard]] bool may_pass(Ticket ticket, size_t bytes) const;

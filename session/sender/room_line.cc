@@ -37,7 +37,8 @@ std::vector<Outstanding*> RoomLine::call(ReplyRoom& room, Micros now) {
   boost::unordered_flat_set<ClientId> refused;
   for (const auto& [before, arrival, bytes, request] : line) {
     const Ticket ticket = request->to.ticket;
-    if (refused.contains(ticket.client) || !room.reserve(ticket, bytes, request->grant)) {
+    const auto reply = request->to.operation != nullptr ? ReplyRoom::For::part : ReplyRoom::For::whole;
+    if (refused.contains(ticket.client) || !room.reserve(ticket, bytes, reply, request->grant)) {
       refused.insert(ticket.client);
       continue;
     }

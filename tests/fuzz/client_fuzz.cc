@@ -81,7 +81,7 @@ struct Audience {
 };
 
 void check_places(const protocol::CommandSpec& command, std::span<const std::string_view> args) {
-  static const std::vector<std::string> kLockPrefixes = {"lock:"};
+  static const router::LockPrefixes kLockPrefixes({"lock:"});
   static const protocol::Placement kPlacement(*protocol::PlacementRules::compile({"a:(*):**", "(k*)"}));
   const router::Placing placing{kLockPrefixes, kPlacement};
   for (const std::string_view arg : args) ASSERT(placing.place_of(arg) <= router::kLockPlace, "each key has a place");

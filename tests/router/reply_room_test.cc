@@ -166,13 +166,30 @@ TEST_CASE_METHOD(ReaderRig, "ReplyRoom: a read that was routed again does not wa
   CHECK(requests(1).at(0).args[1] == test::key_in(1));
 }
 
-TEST_CASE_METHOD(ReaderRig, "ReplyRoom: KEYS and a long SCAN wait while slow readers fill the budget", "[reply-room]") {
+TEST_CASE_METHOD(ReaderRig, "ReplyRoom: KEYS and SCAN wait for slow readers only if their pages are long",
+                 "[reply-room]") {
   const std::map<ConnId, size_t> readers = add_slow_readers();
   send(connect(), GENERATE("KEYS *\r\n", "SCAN 0 COUNT 100000\r\n"));
+  const test::ArrivedCall first = calls(1).at(0);
+  CHECK(first.header.room == 8192);
+  answer(1, first, concat(':', page.size(), "\r\n"), std::vector<protocol::SlotRange>());
+  advance(100);
   CHECK(calls(1).empty());
   for (const auto& [reader, bytes] : readers) transport.disconnect(reader);
   advance(100);
-  CHECK(calls(1).size() == 1);
+  CHECK(calls(1).at(0).header.room > page.size());
+}
+
+TEST_CASE_METHOD(ReaderRig, "ReplyRoom: a reply does not wait for the parts that others have gathered",
+                 "[reply-room]") {
+  const std::string part = concat("*1\r\n$140000\r\n", std::string(140'000, 'v'), "\r\n");
+  for (Slot slot = 0; slot < 40; ++slot) request(connect(), {"MGET", test::key_in(slot), test::key_in(16000 + slot)});
+  serve(1, part);
+  requests(2);  // They stay unanswered.
+  const ConnId client = get(100, 1);
+  const std::string value = concat("$500000\r\n", std::string(500'000, 'v'), "\r\n");
+  CHECK(serve(1, value) == 1);
+  CHECK(read(client) == value);
 }
 
 TEST_CASE_METHOD(ReaderRig, "SpareRooms: a link gets more only while the router has memory", "[spare-room]") {

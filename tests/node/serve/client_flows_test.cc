@@ -91,6 +91,22 @@ struct FlowsScene : Scene {
   std::map<uint32_t, uint64_t> runs;
 };
 
+TEST_CASE_METHOD(FlowsScene, "Flows: a page of names that exceeds its room is declined", "[reply-room]") {
+  const auto ask = [&](uint32_t room) {
+    std::string command;
+    protocol::append_request(command, Words{"KEYS", "*"});
+    const protocol::SlotsRequest request{
+        .id = ++last_id, .flags = protocol::SlotsRequest::kHasRoom, .slots = {{0, kSlotCount - 1}}, .room = room};
+    send(link, FrameType::slots_request, request, command);
+    settle();
+    return slots_answers(link).at(0);
+  };
+  const SlotsAnswer declined = ask(13);
+  CHECK(declined.slots.empty());
+  CHECK(declined.body == ":14\r\n");
+  CHECK(ask(14).body == "*1\r\n$4\r\npage\r\n");
+}
+
 TEST_CASE_METHOD(FlowsScene, "Flows: other clients pass one that waits for a key",
                  "[clients-wait-apart][client-order]") {
   lock_keys({"a"});

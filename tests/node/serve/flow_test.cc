@@ -148,6 +148,26 @@ TEST_CASE_METHOD(BudgetScene, "DirectClients: long replies wait while unread one
   CHECK(received == readers.size() * 100'011);
 }
 
+TEST_CASE_METHOD(BudgetScene, "DirectClients: KEYS waits for room only if its reply is long", "[reply-room]") {
+  const ConnId small = client();
+  for (int i = 0; i < 100; ++i)
+    REQUIRE(say(small, concat("SET {long}", 100 + i, std::string(991, 'k'), " 1")) == "+OK\r\n");
+  std::vector<ConnId> readers(40);
+  for (ConnId& reader : readers) net.receive(reader = client(), "KEYS {long}*\r\n");
+  settle();
+  size_t received = 0;
+  for (const ConnId reader : readers) received += net.unsent(reader);
+  CHECK(std::cmp_less(received, with_budget().memory_budget().clients));
+  net.receive(small, "KEYS none*\r\n");
+  settle();
+  CHECK(net.take_output(small) == "*0\r\n");
+  received = 0;
+  for (size_t round = 0; round < readers.size(); ++round, pass(20'000)) {
+    for (const ConnId reader : readers) received += net.take_output(reader).size();
+  }
+  CHECK(received == readers.size() * (6 + 100 * 1009));
+}
+
 TEST_CASE_METHOD(BudgetScene, "LongExecutions: a reply that outgrows the budget is rolled back", "[reply-fits]") {
   run(concat("MULTI\r\nINCR {v}n", often("\r\nGET v")));
   CHECK_THAT(run("EXEC"), Catch::StartsWith("-OOM "));
