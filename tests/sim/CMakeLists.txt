@@ -111,7 +111,8 @@ add_test(NAME "cluster simulation: switches in overload"
 chainring_test_needs("cluster simulation: switches in overload" TARGETS cluster_sim CLOCKLESS)
 # Sharding is switched on and off beside large writes, transactions and reads.
 foreach(SEED 770364034 770364138 770364139)
-  add_test(NAME "cluster simulation: switches in overload ${SEED}" COMMAND cluster_sim --seed ${SEED} --greedy --switches)
+  add_test(NAME "cluster simulation: switches in overload ${SEED}"
+    COMMAND cluster_sim --seed ${SEED} --greedy --switches)
   chainring_test_needs("cluster simulation: switches in overload ${SEED}" TARGETS cluster_sim CLOCKLESS)
 endforeach()
 add_test(NAME "cluster simulation: power" COMMAND cluster_sim --seeds 2 --power --from-disk)

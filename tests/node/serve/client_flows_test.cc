@@ -96,7 +96,7 @@ TEST_CASE_METHOD(FlowsScene, "Flows: a page of names that exceeds its room is de
     std::string command;
     protocol::append_request(command, Words{"KEYS", "*"});
     const protocol::SlotsRequest request{
-        .id = ++last_id, .flags = protocol::SlotsRequest::kHasRoom, .slots = {{0, kSlotCount - 1}}, .room = room};
+        .id = 9, .flags = protocol::SlotsRequest::kHasRoom, .slots = {{0, kSlotCount - 1}}, .room = room};
     send(link, FrameType::slots_request, request, command);
     settle();
     return slots_answers(link).at(0);
