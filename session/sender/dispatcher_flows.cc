@@ -149,11 +149,10 @@ void Dispatcher::wait_on(Outstanding& request, Micros deadline) {
 // may have run first asks for its outcome, and a read that is in flight at some member is awaited. The later requests
 // wait. All of them do while a request is in flight to the head, because that may come back too.
 void Dispatcher::return_misplaced(SlotGate& gate, Flow& flow) {
-  if (flow.find(Stage::at_head) != nullptr) return;
   std::vector<Outstanding*> not_run;
   do {  // a request that returns can make later ones return
     not_run.clear();
-    bool is_unsettled = false;
+    bool is_unsettled = flow.find(Stage::at_head) != nullptr;
     const bool any_has_returned = receiver_.any_has_returned();
     for (Outstanding* request = flow.first; request != nullptr; request = request->own_next) {
       const bool is_parked = request->stage == Stage::parked;
