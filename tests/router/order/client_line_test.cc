@@ -75,6 +75,20 @@ TEST_CASE_METHOD(StrayingRig, "Router: a split command stays after a script that
   CHECK(only_request().args == std::vector{name, key});
 }
 
+TEST_CASE_METHOD(StrayingRig, "Router: a deferred DEL stays after the requests that have returned", "[one-line]") {
+  send(client, concat(script, "INCR ", key, "\r\nINCR ", test::key_in(16000), "\r\nDEL ", key, "\r\n"));
+  const auto sent = requests(1);
+  REQUIRE(sent.size() == 2);
+  reply(1, sent[0].header.id, {}, 1, protocol::ReplyStatus::spans);
+  reply(1, sent[1].header.id, {}, 1, protocol::ReplyStatus::deferred);
+  const test::Arrived spanning = only_request();
+  reply(2, requests(2).at(0).header.id, ":1\r\n");
+  advance(1);
+  CHECK(requests(1).empty());
+  reply(1, spanning.header.id, ":1\r\n");
+  CHECK(only_request().args.at(0) == "INCR");
+}
+
 TEST_CASE_METHOD(StrayingRig, "Router: a write that may have run stays after a script that leaves its slot",
                  "[one-line]") {
   send(client, concat(script, "INCR ", key, "\r\n"));
