@@ -1,6 +1,7 @@
 #include "node/chain/mailboxes.h"
 
 #include <algorithm>
+#include <limits>
 
 #include "engine/ops.h"
 
