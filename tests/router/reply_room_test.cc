@@ -185,7 +185,7 @@ TEST_CASE_METHOD(ReaderRig, "ReplyRoom: a reply does not wait for the parts that
   const std::string part = concat("*1\r\n$140000\r\n", std::string(140'000, 'v'), "\r\n");
   for (Slot slot = 0; slot < 40; ++slot) request(connect(), {"MGET", test::key_in(slot), test::key_in(16000 + slot)});
   serve(1, part);
-  requests(2);  // They stay unanswered.
+  CHECK_FALSE(requests(2).empty());  // They stay unanswered.
   const ConnId client = get(100, 1);
   const std::string value = concat("$500000\r\n", std::string(500'000, 'v'), "\r\n");
   CHECK(serve(1, value) == 1);
