@@ -71,7 +71,7 @@ TEST_CASE_METHOD(BacklogRig, "MessageBacklog: the reader that is furthest behind
     transport.take_output(slow, 100'000);
     transport.take_output(prompt);
     pass(100 * kMicrosPerMilli);
-    CHECK(clients.connections().client_memory() < kBudget * 9 / 4);
+    REQUIRE(clients.connections().client_memory() < kBudget * 9 / 4);
   }
   CHECK(open(prompt));
   CHECK_FALSE(open(slow));
