@@ -280,8 +280,9 @@ void Clients::flush(Now now) {
 }
 
 bool Clients::has_work() const {
-  return connections_->next_tick() != kNever || !turn_line_.empty() || limits_->has_too_much_memory() ||
-         room_->is_tight() || connections_->messages().next_tick() != kNever || subscriptions_->requests().has_work();
+  return !turn_line_.empty() || limits_->has_too_much_memory() || room_->is_tight() ||
+         connections_->messages().next_tick() != kNever || subscriptions_->requests().has_work() ||
+         connections_->next_tick() != kNever;
 }
 
 Micros Clients::next_tick() const {

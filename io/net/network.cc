@@ -54,7 +54,10 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
   ++turn_;
   if (now >= acceptor_.paused_until()) acceptor_.resume();
   if (now >= measure_at_) measure_buffers();
-  if (options_.tls != nullptr) follow_credentials();
+  if (options_.tls != nullptr) {
+    options_.tls->refresh();
+    if (tls_revision_ != options_.tls->revision()) follow_credentials();
+  }
   while (!deadlines_.empty() && deadlines_.top().at <= now) {
     const Deadline due = deadlines_.top();
     deadlines_.pop();

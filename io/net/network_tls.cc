@@ -326,9 +326,8 @@ bool Network::is_tls_admitted(const TlsLayer& tls) const {
 }
 
 // Closes the TLS connections that could not be made any more [stricter-reaches-all].
-void Network::follow_credentials() {
-  options_.tls->refresh();
-  if (std::exchange(tls_revision_, options_.tls->revision()) == options_.tls->revision()) return;
+[[gnu::noinline]] void Network::follow_credentials() {
+  tls_revision_ = options_.tls->revision();
   int64_t count = 0;
   for (const std::unique_ptr<Connection>& connection : connections_) {
     if (connection == nullptr || connection->state != Connection::State::open || connection->tls == nullptr) continue;
