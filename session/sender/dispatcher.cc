@@ -178,8 +178,12 @@ bool Dispatcher::try_send(SlotGate& gate, Outstanding& request, bool to_any_memb
 bool Dispatcher::has_room(Outstanding& request) {
   if (!knows_flows_ || (!room_->any_expected() && !request.lacks_room) || request.grant.reserved != 0) return true;
   if (request.lacks_room) return false;
-  return !is_slot(request.place) || room_->reserve_ahead(request.to.ticket, request.grant) ||
-         own_before(request) == nullptr;
+  if (!is_slot(request.place) || room_->reserve_ahead(request.to.ticket, request.grant)) return true;
+  if (own_before(request) != nullptr) return false;
+  // A transaction over several slots would carry its reply from node to node in vain.
+  if ((request.flags & protocol::kRequestSpans) == 0) return true;
+  room_line_.add(request, room_->expected(request.to.ticket.client));
+  return false;
 }
 
 void Dispatcher::release_room(ClientId client, ReplyGrant& grant) {
