@@ -1,6 +1,7 @@
 #include "router/waiting/channels.h"
 
 #include <bitset>
+#include <set>
 #include <utility>
 
 #include "base/text.h"
@@ -94,7 +95,14 @@ void Channels::announce_listeners(Micros now) {
     return lane == nullptr ? kNoConn : lane->conn();
   };
   listener_links_.update(table_.message(), kNoMember, link_to, links_.leader().conn(), now);
-  links_.also_link_to(listener_links_.nodes_in_doubt(), table_, now);
+  // A node in no chain may be a head in maps that this router skips. Unless it knows of the subscriptions, its loss
+  // would then close the subscribers [gap-closes].
+  std::set<MemberId> members = listener_links_.nodes_in_doubt();
+  for (const protocol::TableMember& member : table_.message().members) {
+    if (member.state == protocol::MemberState::up || member.state == protocol::MemberState::joining)
+      members.insert(member.id);
+  }
+  links_.also_link_to(std::move(members), table_, now);
 }
 
 }  // namespace chainring::router
