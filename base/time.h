@@ -37,8 +37,9 @@ inline constexpr Millis kClockStepFrom = kMillisPerSecond;
 struct Now {
   Micros mono = 0;
   Millis wall = 0;
-  Micros worked = 0;         // how long the last turn took, until the loop waited again; 0: not known
-  bool is_repeated = false;  // the role has had a turn in this iteration already [node-turns-first]
+  Micros worked = 0;           // how long the last turn took, until the loop waited again; 0: not known
+  bool is_repeated = false;    // the role has had a turn in this iteration already [node-turns-first]
+  Micros last_turn_ended = 0;  // no earlier iteration has worked after this; 0: turns take no time
 };
 
 }  // namespace chainring

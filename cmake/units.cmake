@@ -16,7 +16,8 @@
 chainring_unit(hot base/metrics)
 chainring_unit(cold protocol/command/command_docs.cc protocol/command/command_markdown.cc
   protocol/command/differences.cc protocol/command/key_specs.cc protocol/command/syntax.cc protocol/usage/kind_table.cc
-  protocol/usage/rule_choice.cc protocol/usage/usage_replies.cc protocol/wire/load_messages.cc protocol/wire/messages.cc
+  protocol/usage/rule_choice.cc protocol/usage/spread_patterns.cc protocol/usage/usage_replies.cc
+  protocol/wire/load_messages.cc protocol/wire/messages.cc
   protocol/wire/problems.cc protocol/wire/recovery_messages.cc protocol/wire/router_messages.cc
   protocol/wire/stop_messages.cc)
 chainring_unit(hottest engine)
@@ -35,7 +36,8 @@ chainring_unit(warm_role node/backup node/disk node/limits node/moving node/coor
   node/node_metrics.cc node/store/defragmenter.cc node/store/store_slots.cc
   node/chain/copy_source.cc node/chain/learner.cc node/chain/levelling.cc node/chain/membership.cc
   node/keys/moved_keys_check.cc node/serve/cluster_commands.cc node/serve/cluster_view.cc node/serve/leader_requests.cc
-  node/transaction/whole_keyspace.cc node/usage/hit_curve.cc node/usage/key_census.cc)
+  node/transaction/whole_keyspace.cc node/usage/hit_curve.cc node/usage/key_census.cc
+  node/usage/home_census.cc node/usage/striped_walk.cc)
 chainring_unit(warm_role coordinator coordinator/requests/grants.cc coordinator/requests/replies.cc)
 chainring_unit(cold coordinator/status coordinator/requests coordinator/make_coordinator.cc)
 chainring_unit(cold coordinator/report)

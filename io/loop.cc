@@ -94,6 +94,7 @@ void Loop::turn(Process& process, Micros wait_max) {
 
   Now now = read_clocks();
   now.worked = worked_;
+  now.last_turn_ended = std::max(turn_ended_at_, resumed_at());
   log_.begin_turn(now.mono);
   const std::span<const NetEvent> events = network_->begin_turn(now.mono);
   if (stop_signalled_ && !stop_requested_) {
@@ -118,7 +119,10 @@ void Loop::HttpEndpoint::turn(Now now) {
 
 [[gnu::always_inline]] inline void Loop::wait(Micros deadline, Micros wait_max) {
   const Micros now = read_mono_for_wait();
-  if (const Micros began = std::exchange(turned_at_, 0); began != 0) worked_ = now - began;
+  if (const Micros began = std::exchange(turned_at_, 0); began != 0) {
+    worked_ = now - began;
+    turn_ended_at_ = now;
+  }
   const Micros left = network_->has_events() || deadline <= now ? 0 : deadline - now;
   poller_.note_time(now);
   network_->wait(std::min({left, wait_max, kWaitMax}));

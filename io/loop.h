@@ -76,7 +76,8 @@ class Loop {
   std::list<HttpEndpoint> http_;
   std::list<Watch> signals_;
   std::optional<Watch> readable_watch_;
-  Micros turned_at_ = 0;         // when the turn began that has not ended yet; 0: there is none
+  Micros turned_at_ = 0;  // when the turn began that has not ended yet; 0: there is none
+  Micros turn_ended_at_ = 0;
   Micros worked_ = 0;            // how long the process' last turn took
   int stop_signals_ = 0;         // SIGTERM and SIGINT
   bool stop_signalled_ = false;  // by any signal

@@ -21,6 +21,7 @@ Micros read_micros(clockid_t clock) {
 }
 
 std::atomic<Micros> known_sleep = 0;
+std::atomic<Micros> last_resume = 0;
 
 // How long the machine has been suspended since it was started. Two clocks tell it, which cannot be read at one moment:
 // a little more than before is the time between the two readings. Much more is a suspension, unless the process stood
@@ -32,7 +33,9 @@ Micros time_asleep() {
     const Micros asleep = read_micros(CLOCK_BOOTTIME) - awake;
     Micros before = known_sleep.load(std::memory_order_relaxed);
     if (asleep < before + kLeast) return before;
-    if (read_micros(CLOCK_MONOTONIC) - awake < kLeast / 2) known_sleep.compare_exchange_strong(before, asleep);
+    if (read_micros(CLOCK_MONOTONIC) - awake >= kLeast / 2) continue;
+    last_resume = read_micros(CLOCK_MONOTONIC_RAW) + asleep;
+    known_sleep.compare_exchange_strong(before, asleep);
   }
 }
 
@@ -46,6 +49,8 @@ Micros read_mono() {
 }
 
 Micros read_mono_for_wait() { return read_micros(CLOCK_MONOTONIC_RAW) + known_sleep.load(std::memory_order_relaxed); }
+
+Micros resumed_at() { return last_resume.load(std::memory_order_relaxed); }
 
 Micros read_thread_cpu() { return read_micros(CLOCK_THREAD_CPUTIME_ID); }
 

@@ -16,6 +16,8 @@ namespace chainring::io {
 // The same as read_mono() with a third of the work. It misses a suspension of the machine since the last read_mono(),
 // so no lease may depend on it.
 [[nodiscard]] Micros read_mono_for_wait();
+// The time at which read_mono() has last noticed a suspension of the machine; 0: never.
+[[nodiscard]] Micros resumed_at();
 
 // The CPU time that the calling thread has used. It takes a system call.
 [[nodiscard]] Micros read_thread_cpu();

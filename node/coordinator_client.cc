@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "engine/eviction/eviction.h"
 #include "node/store/memory_limit.h"
+#include "node/transaction/leader.h"
 #include "node/usage/usage.h"
 #include "protocol/wire/problems.h"
 #include "session/diagnostics/slow_log.h"
@@ -72,6 +73,7 @@ void CoordinatorClient::on_grant(const protocol::Frame& frame) {
   view_.readiness.on_verdict(grant->readiness);
   disk_budget_.set_makes_room_first(grant->makes_room_first);
   disk_copies_.set_wanted(grant->wants_logs);
+  census_.follow(grant->wanted_census);
 }
 
 void CoordinatorClient::send_cut() {
@@ -152,6 +154,8 @@ void CoordinatorClient::tick(bool stopping) {
     member_links_.ping_watched();
     disk_budget_.measure();
   }
+  if (store_.database() != nullptr && census_.work(store_.database()->store(), view_.table, view_.self, view_.now.mono))
+    send_soon();
   // The first heartbeat registers this process, and has to name the copies of earlier ones [log-noted-first].
   const bool awaits_disk = !has_read_directory() && view_.now.mono - started_at_ < protocol::kDiskStallsAfter;
   if (!link_.up() || awaits_disk || saver_.is_final()) return;
@@ -293,6 +297,9 @@ const protocol::NodeLoad& CoordinatorClient::load() {
   load_.refuses_writes = store_.memory.refuses_writes();
   load_.fitting_max = static_cast<uint64_t>(view_.settings.fitting_maxmemory());
   load_.workers = static_cast<uint32_t>(view_.settings.number(Setting::workers));
+  load_.held_keys = store_.database() != nullptr ? store_.database()->counts().keys : 0;
+  load_.traits = traits();
+  load_.census = census_.result();
   load_.problems.clear();
   if (long_wait_) load_.report(protocol::Problem::transactions_wait, *long_wait_);
   if (disk_budget_.lacks_directory()) load_.report(protocol::Problem::dir_unwritable, load_.memory);
@@ -301,15 +308,25 @@ const protocol::NodeLoad& CoordinatorClient::load() {
   return load_;
 }
 
+uint8_t CoordinatorClient::traits() const {
+  uint8_t traits = store_.direct_use;
+  if (!view_.settings.flag(Setting::auto_spread)) traits |= protocol::kSpreadsNothing;
+  if (may_evict_all()) traits |= protocol::kMayEvictAll;
+  if (transactions_.awaits_still_ring()) traits |= protocol::kAwaitsStillRing;
+  return traits;
+}
+
+bool CoordinatorClient::may_evict_all() const {
+  const MemoryLimit& memory = store_.memory;
+  return memory.evicts() && !memory.keeps() && !engine::spares_keys_without_deadline(memory.eviction().policy);
+}
+
 // [no-log-shown, log-fits]
 void CoordinatorClient::report_risks_of_log() {
   if (!view_.settings.flag(Setting::appendonly)) {
-    const MemoryLimit& memory = store_.memory;
-    const bool may_evict_all =
-        memory.evicts() && !memory.keeps() && !engine::spares_keys_without_deadline(memory.eviction().policy);
     // The figure tells a cache with protected keys from a node that is no cache.
-    if (!may_evict_all || load_.protected_keys > 0)
-      load_.report(protocol::Problem::keys_without_log, may_evict_all ? load_.protected_keys : 0);
+    if (!may_evict_all() || load_.protected_keys > 0)
+      load_.report(protocol::Problem::keys_without_log, may_evict_all() ? load_.protected_keys : 0);
   }
   const uint64_t need = disk_budget_.unmet_need_when_full();
   if (need == 0) return;

@@ -15,17 +15,21 @@
 #include "node/moving/move_walk.h"
 #include "node/serve/accepted_links.h"
 #include "node/store/store.h"
+#include "node/usage/home_census.h"
 #include "peer/coordinator_link.h"
 #include "peer/secret_marks_cache.h"
 
 namespace chainring::node {
+
+class TransactionLeader;
 
 class CoordinatorClient {
  public:
   CoordinatorClient(NodeView& view, Store& store, peer::CoordinatorLink& link, MemberLinks& member_links,
                     AcceptedLinks& accepted_links, SlotSaver& saver, AppendLog& append_log, DiskCopies& disk_copies,
                     DiskBudget& disk_budget, const MapFile& map_file, const Drain& drain,
-                    MovedKeysCheck& moved_keys_check, const MoveWalk& move_walk, const Transport& transport, Log& log)
+                    MovedKeysCheck& moved_keys_check, const MoveWalk& move_walk, const TransactionLeader& transactions,
+                    const Transport& transport, Log& log)
       : view_(view),
         store_(store),
         link_(link),
@@ -39,13 +43,14 @@ class CoordinatorClient {
         drain_(drain),
         moved_keys_check_(moved_keys_check),
         move_walk_(move_walk),
+        transactions_(transactions),
         transport_(transport),
         log_(log) {}
 
   void start();
   // Sends what is due. Call it once in a turn. `stopping`: the node is only waiting for its clients to close.
   void tick(bool stopping);
-  [[nodiscard]] Micros next_tick() const { return std::min(heartbeat_at_, link_.next_tick()); }
+  [[nodiscard]] Micros next_tick() const { return std::min({heartbeat_at_, link_.next_tick(), census_.next_work()}); }
   [[nodiscard]] bool chains_change() const { return chains_change_ || has_learners_; }  // by the cluster map
   void send_soon() { heartbeat_due_ = true; }  // the next tick() sends a heartbeat
   void send_cut();                             // the view's cut number [one-cut]
@@ -73,6 +78,8 @@ class CoordinatorClient {
   };
 
   void abort_quarantined();
+  [[nodiscard]] uint8_t traits() const;
+  [[nodiscard]] bool may_evict_all() const;
   [[nodiscard]] bool has_read_directory() const { return disk_copies_.has_listed() && map_file_.has_read(); }
   void send_heartbeat();
   void log_outage();
@@ -93,8 +100,10 @@ class CoordinatorClient {
   const Drain& drain_;
   MovedKeysCheck& moved_keys_check_;
   const MoveWalk& move_walk_;
+  const TransactionLeader& transactions_;
   const Transport& transport_;
   Log& log_;
+  HomeCensusTaker census_;
   Micros heartbeat_at_ = 0;  // of the next regular one
   bool heartbeat_due_ = false;
   bool has_learners_ = false;

@@ -62,6 +62,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   }
   view_.quarantine.begin_turn(now.mono);
   store_.chains().note_time(now.mono);
+  if (store_.chains().quiet_times().is_in_use()) store_.chains().quiet_times().begin_turn(now);
   if (!now.is_repeated) store_.statistics.begin_turn(now.worked);
   if (store_.memory.evicts()) store_.memory.set_may_evict(may_change_values());
   store_.note_key_time(view_.key_time());

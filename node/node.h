@@ -163,10 +163,22 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   MoveWalk move_walk_{view_, store_, moved_keys_check_, key_mover_, traces_, requests_, sessions_};
   Receipts receipts_{store_.chains().senders()};
   Drain drain_{view_, store_, log_, coordinator_link_, saver_};
-  CoordinatorClient coordinator_{
-      view_,        store_,       coordinator_link_, member_links_, accepted_links_,   saver_,     append_log_,
-      disk_copies_, disk_budget_, map_file_,         drain_,        moved_keys_check_, move_walk_, transport_,
-      log_};
+  CoordinatorClient coordinator_{view_,
+                                 store_,
+                                 coordinator_link_,
+                                 member_links_,
+                                 accepted_links_,
+                                 saver_,
+                                 append_log_,
+                                 disk_copies_,
+                                 disk_budget_,
+                                 map_file_,
+                                 drain_,
+                                 moved_keys_check_,
+                                 move_walk_,
+                                 transactions_.leader(),
+                                 transport_,
+                                 log_};
   NodeMetrics metrics_{view_,         store_,        requests_,       direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_, append_log_,     disk_budget_};
 

@@ -27,7 +27,8 @@ namespace chainring::node {
     if (const session::ClientId direct = overload_.most_active_client(); direct != 0 && running.link == kNoConn)
       append_text(client, ", and ", slow_log.client_text(direct), " is the most active direct one");
   }
-  const bool names_slot = hottest.busy_us >= kMicrosPerSecond / 100 && !view_.table.placement().is_unsharded();
+  const bool is_home = view_.table.placement().has_home() && hottest.slot == protocol::kHomeSlot;
+  const bool names_slot = hottest.busy_us >= kMicrosPerSecond / 100 && !is_home;
   overload_.log(names_slot ? concat(hottest.text(), "; ", client) : client);
 }
 

@@ -20,11 +20,29 @@ Status refused(std::string_view pattern, std::string_view why) {
                                               pattern.substr(of_locks ? 1 : 0, kShownBytesMax), "' ", why)};
 }
 
+// Whether the first run of letters and digits is more than a word, which may have a number at its end. This decides
+// where stored keys are, so it must never change [spread-rules].
+bool begins_with_id(std::string_view text) {
+  constexpr size_t kHexBytesMin = 8, kWordBytesMax = 15;
+  bool has_digit = false, is_hex = true;
+  size_t length = 0;
+  for (const char byte : text) {
+    const bool is_digit = byte >= '0' && byte <= '9';
+    const char lower = static_cast<char>(byte | ('a' - 'A'));
+    if (!is_digit && (lower < 'a' || lower > 'z') && static_cast<uint8_t>(byte) < 0x80) break;
+    if (is_digit ? length == 0 : has_digit) return true;
+    has_digit = is_digit;
+    is_hex = is_hex && (is_digit || (lower >= 'a' && lower <= 'f'));
+    if (++length > kWordBytesMax) return true;
+  }
+  return is_hex && length >= kHexBytesMin;
+}
+
 }  // namespace
 
 Result<PlacementRule> PlacementRule::compile(std::string_view pattern) {
-  const bool of_locks = is_lock_rule(pattern);
-  const size_t begin = of_locks ? 1 : 0;
+  const bool of_locks = is_lock_rule(pattern), spreads = is_spread_rule(pattern);
+  const size_t begin = of_locks ? 1 : spreads ? kSpreadRuleMark.size() : 0;
   if (pattern.size() == begin || pattern.size() - begin > kPlacementPatternBytesMax) {
     return refused(pattern, concat("must be 1 to ", kPlacementPatternBytesMax, " bytes long"));
   }
@@ -55,10 +73,10 @@ Result<PlacementRule> PlacementRule::compile(std::string_view pattern) {
         rule.parts_.push_back({Kind::close, 0});
         break;
       default:
-        rule.parts_.push_back({Kind::literal, pattern[i]});
+        rule.parts_.push_back({spreads && pattern[i] == '#' ? Kind::id : Kind::literal, pattern[i]});
     }
   }
-  if (of_locks) {
+  if (of_locks || spreads) {
     rule.parts_.push_back({Kind::close, 0});  // its tag is the whole key
     return rule;
   }
@@ -84,13 +102,17 @@ std::optional<std::string_view> PlacementRule::match(std::string_view key, MayGo
     if (!may_go_on()) return std::nullopt;
     if (now.part == parts_.size()) {
       if (now.at == key.size()) break;
-    } else if (const Part& part = parts_[now.part]; part.kind != Kind::literal) {
+    } else if (const Part& part = parts_[now.part];
+               part.kind == Kind::id ? begins_with_id(key.substr(now.at)) : part.kind != Kind::literal) {
       ++now.part;
       if (part.kind == Kind::open) now.open = now.at;
       if (part.kind == Kind::close) now.close = now.at;
-      if (part.kind == Kind::within_segment) {
+      if (part.kind == Kind::within_segment || part.kind == Kind::id) {
         within = now;
         within.begun = true;
+        // It would get to the end of its segment byte by byte, and most spread rules end like this.
+        if (part.kind == Kind::id && now.part + 1 == parts_.size())
+          within.at = now.at = std::min(key.find(kSegmentEnd, now.at), key.size());
       }
       if (part.kind == Kind::anything) {
         if (now.part == parts_.size()) break;  // it matches the rest of the key
@@ -99,7 +121,7 @@ std::optional<std::string_view> PlacementRule::match(std::string_view key, MayGo
         within.begun = false;
       }
       continue;
-    } else if (now.at < key.size() && key[now.at] == part.byte) {
+    } else if (part.kind == Kind::literal && now.at < key.size() && key[now.at] == part.byte) {
       ++now.part;
       ++now.at;
       continue;
@@ -143,30 +165,46 @@ bool PlacementRule::may_have(size_t index, char byte) const {
   return false;
 }
 
-bool has_unsharded_rule(const std::vector<std::string>& rules) {
-  return std::ranges::find(rules, kUnshardedRule) != rules.end();
+bool has_home_rule(const std::vector<std::string>& rules) { return std::ranges::find(rules, kHomeRule) != rules.end(); }
+
+std::vector<std::string> spread_kinds(const std::vector<std::string>& rules) {
+  std::vector<std::string> kinds;
+  for (const std::string& rule : rules) {
+    if (is_spread_rule(rule)) kinds.push_back(rule.substr(kSpreadRuleMark.size()));
+  }
+  return kinds;
 }
 
 Result<PlacementRules> PlacementRules::compile(const std::vector<std::string>& patterns) {
-  if (patterns.size() > kPlacementRulesMax + (has_unsharded_rule(patterns) ? 1 : 0)) {
+  if (patterns.size() > kPlacementRulesMax + (has_home_rule(patterns) ? 1 : 0)) {
     return Status(ErrorCode::invalid_argument, concat("there can be ", kPlacementRulesMax, " rules at most"));
   }
   PlacementRules rules;
   for (auto pattern = patterns.begin(); pattern != patterns.end(); ++pattern) {
     if (std::find(patterns.begin(), pattern, *pattern) != pattern) return refused(*pattern, "is there already");
-    if (*pattern == kUnshardedRule) {
-      rules.is_unsharded_ = true;
+    if (*pattern == kHomeRule) {
+      rules.has_home_ = true;
       continue;
     }
     Result<PlacementRule> rule = PlacementRule::compile(*pattern);
     if (!rule) return rule.status();
+    if (is_spread_rule(*pattern)) {
+      if (!has_home_rule(patterns)) return refused(*pattern, "would do nothing, because all keys are spread");
+      rules.spread_rules_.push_back(*std::move(rule));
+      continue;
+    }
     for (size_t byte = 0; byte < rules.first_bytes_.size() && !is_lock_rule(*pattern); ++byte) {
       rules.first_bytes_[byte] |= rule->may_have(0, static_cast<char>(byte));
       rules.second_bytes_[byte] |= rule->may_have(1, static_cast<char>(byte));
     }
     (is_lock_rule(*pattern) ? rules.lock_rules_ : rules.rules_).push_back(*std::move(rule));
   }
+  rules.is_unsharded_ = rules.has_home_ && rules.spread_rules_.empty();
   return rules;
+}
+
+[[gnu::noinline]] bool PlacementRules::spreads(std::string_view tag) const {
+  return std::ranges::any_of(spread_rules_, [tag](const PlacementRule& rule) { return rule.spreads(tag); });
 }
 
 bool PlacementRules::matches_lock_rule(std::string_view key) const {
@@ -185,7 +223,10 @@ bool PlacementRules::may_fit_lock_rule(std::string_view key) const {
 }
 
 std::string_view PlacementRules::tag_of(std::string_view key) const {
-  if (is_unsharded_) return key.substr(0, 0);
+  return has_home_ && !spreads(hash_tag(key)) ? key.substr(0, 0) : tag_outside_home(key);
+}
+
+std::string_view PlacementRules::tag_outside_home(std::string_view key) const {
   const std::string_view in_braces = hash_tag(key);
   if (in_braces.size() != key.size()) return in_braces;
   for (const PlacementRule& rule : rules_) {
@@ -195,6 +236,7 @@ std::string_view PlacementRules::tag_of(std::string_view key) const {
 }
 
 std::optional<std::string> probably_meant_rules(std::string_view rule) {
+  if (is_spread_rule(rule)) return std::nullopt;
   const std::vector<std::string_view> items = guessed_items(rule);
   const auto is_rule = [](std::string_view item) { return !is_lock_rule(item) && PlacementRule::compile(item).ok(); };
   if (items.empty() || items.front() == rule || !std::ranges::all_of(items, is_rule)) return std::nullopt;
@@ -208,6 +250,7 @@ Result<std::vector<std::string>> parse_placement_rules(std::string_view setting)
   std::vector<std::string> patterns;
   for (const std::string_view pattern : list_items(setting)) {
     if (is_lock_rule(pattern)) return invalid("a rule cannot begin with ')'");
+    if (is_spread_rule(pattern)) return invalid("a spread rule can only be added later, with chainring rules add");
     if (const std::optional<std::string> meant = probably_meant_rules(pattern)) {
       return invalid(concat('\'', printable(pattern), "' is ambiguous: write '", printable(*meant),
                             "'; if keys have exactly these characters, add the rule later with chainring rules add"));

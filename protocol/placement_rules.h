@@ -9,9 +9,11 @@
 // A lock pattern is a rule of another kind [lock-patterns]. It has no parentheses, and the keys that match it, whole or
 // by their {tag}, are in no slot but at the coordinators. Lists of rules have it with kLockRuleMark in front.
 //
-// kUnshardedRule is the rule of `sharding no` [one-slot]. Wherever it stands in a list, it puts every key that is no
-// lock into kUnshardedSlot, whatever the key's tag or length. The other rules stay in the list, and apply again without
-// it.
+// kHomeRule is the rule of `sharding no` [home-stays]. Wherever it stands in a list, it puts every key that is no lock
+// into kHomeSlot, whatever the key's tag or length. Only a *spread rule* lets keys leave [spread-rules]. That is
+// kSpreadRuleMark and a pattern without parentheses, in which `#` is a `*` that matches only an id. It is compared with
+// the key's {tag}, or else with the key, up to kPlacementKeyBytesMax. A key that matches is in the slot that it would
+// have without kHomeRule.
 //
 // Other rules and patterns apply to names of at most kPlacementKeyBytesMax. That limit cannot change, because it has
 // decided where stored keys are. A longer name that fits a lock pattern is refused [long-lock-names].
@@ -38,15 +40,22 @@ namespace chainring::protocol {
 
 inline constexpr size_t kPlacementRulesMax = 64;
 inline constexpr size_t kPlacementPatternBytesMax = 256;
-inline constexpr size_t kPlacementKeyBytesMax = 512;      // longer keys match no rule
-inline constexpr char kLockRuleMark = ')';                // no other rule can begin with it
-inline constexpr std::string_view kUnshardedRule = "**";  // every other placement rule has parentheses
-inline constexpr Slot kUnshardedSlot = 0;                 // the slot of the empty tag
+inline constexpr size_t kPlacementKeyBytesMax = 512;  // longer keys match no rule
+inline constexpr char kLockRuleMark = ')';            // no other rule can begin with it
+inline constexpr std::string_view kHomeRule = "**";
+inline constexpr std::string_view kSpreadRuleMark = "spread:";  // from kGrowthVersion on
+inline constexpr Slot kHomeSlot = 0;                            // the slot of the empty tag
 inline constexpr std::string_view kTooLongForPattern =
     "ERR a name that matches a lock pattern may have at most 512 bytes; shorten it, or begin it with one of the "
     "lock-prefixes";
 
 [[nodiscard]] inline bool is_lock_rule(std::string_view rule) { return rule.starts_with(kLockRuleMark); }
+// A rule that names a tag may begin in the same way.
+[[nodiscard]] inline bool is_spread_rule(std::string_view rule) {
+  return rule.starts_with(kSpreadRuleMark) && rule.find('(') == std::string_view::npos;
+}
+// Whether the rule says which keys are at home. That depends on the machines, so backups do not carry such rules.
+[[nodiscard]] inline bool concerns_home(std::string_view rule) { return rule == kHomeRule || is_spread_rule(rule); }
 
 class PlacementRule {
  public:
@@ -55,6 +64,10 @@ class PlacementRule {
 
   // The tag of a key that matches. Lifetime: the key's.
   [[nodiscard]] std::optional<std::string_view> tag_of(std::string_view key) const;
+  // Whether the keys with this hash_tag() leave home. REQUIRES: the rule is a spread rule.
+  [[nodiscard]] bool spreads(std::string_view tag) const {
+    return tag_of(tag.substr(0, kPlacementKeyBytesMax)).has_value();
+  }
   // Whether a name of any length fits the pattern. It subtracts its work from `steps`, and returns true when they run
   // out. REQUIRES: the rule is a lock pattern.
   [[nodiscard]] bool may_fit(std::string_view name, size_t& steps) const;
@@ -62,7 +75,7 @@ class PlacementRule {
   [[nodiscard]] bool may_have(size_t index, char byte) const;
 
  private:
-  enum class Kind : uint8_t { literal, within_segment, anything, open, close };
+  enum class Kind : uint8_t { literal, within_segment, id, anything, open, close };
   struct Part {
     Kind kind;
     char byte;  // of a literal
@@ -79,21 +92,22 @@ class PlacementRule {
 // A list of rules, in the order in which they were added.
 class PlacementRules {
  public:
-  // Refuses more than kPlacementRulesMax beside kUnshardedRule, and the same pattern twice.
+  // Refuses more than kPlacementRulesMax beside kHomeRule, and the same pattern twice.
   [[nodiscard]] static Result<PlacementRules> compile(const std::vector<std::string>& patterns);
 
-  [[nodiscard]] bool empty() const { return rules_.empty() && !is_unsharded_; }
-  [[nodiscard]] bool is_unsharded() const { return is_unsharded_; }
+  [[nodiscard]] bool empty() const { return rules_.empty() && !has_home_; }
+  [[nodiscard]] bool has_home() const { return has_home_; }
+  [[nodiscard]] bool is_unsharded() const { return is_unsharded_; }  // all keys are at home [one-slot]
   // The bytes that decide the slot: the {tag}, else the tag of the first rule that matches, else the whole key.
-  // Without sharding, the tag is empty.
+  // The tag of a key at home is empty.
   [[nodiscard]] std::string_view tag_of(std::string_view key) const;
   [[nodiscard]] Slot slot_of(std::string_view key) const { return slot_of(key, hash_tag(key)); }
   // REQUIRES: `tag` is hash_tag(key).
   [[nodiscard]] Slot slot_of(std::string_view key, std::string_view tag) const {
-    if (is_unsharded_) return kUnshardedSlot;
+    if (is_unsharded_ || (has_home_ && !spreads(tag))) return kHomeSlot;
     const bool may_match =
         key.size() < 2 || (first_bytes_[static_cast<uint8_t>(key[0])] && second_bytes_[static_cast<uint8_t>(key[1])]);
-    return slot_of_tag(may_match ? tag_of(key) : tag);
+    return slot_of_tag(may_match ? tag_outside_home(key) : tag);
   }
   // Whether a lock pattern matches. Keys that begin with a lock prefix are locks, too (protocol/lock_keys.h).
   [[nodiscard]] bool makes_lock(std::string_view key) const { return !lock_rules_.empty() && matches_lock_rule(key); }
@@ -104,11 +118,15 @@ class PlacementRules {
   }
 
  private:
+  [[nodiscard]] bool spreads(std::string_view tag) const;
+  [[nodiscard]] std::string_view tag_outside_home(std::string_view key) const;
   [[nodiscard]] bool matches_lock_rule(std::string_view key) const;
   [[nodiscard]] bool may_fit_lock_rule(std::string_view key) const;
 
   std::vector<PlacementRule> rules_;
   std::vector<PlacementRule> lock_rules_;
+  std::vector<PlacementRule> spread_rules_;
+  bool has_home_ = false;
   bool is_unsharded_ = false;
   // The bytes with which keys that match rules_ can begin. Nearly every cluster has rules, and few keys match them. The
   // first byte alone would not tell `user:1` from `unacked`.
@@ -133,9 +151,11 @@ class Placement {
   // The one way from a key to its slot.
   [[nodiscard]] Slot slot_of(std::string_view key) const { return in_force_.slot_of(key); }
   [[nodiscard]] Slot slot_of(std::string_view key, std::string_view tag) const { return in_force_.slot_of(key, tag); }
-  // Whether all requests for data go to kUnshardedSlot. Keys may still be on their way there.
+  // Whether kHomeSlot gets the keys that no rule spreads, and all messages. It may be much larger than other slots.
+  [[nodiscard]] bool has_home() const { return in_force_.has_home(); }
+  // Whether all requests for data go to kHomeSlot. Keys may still be on their way there.
   [[nodiscard]] bool is_unsharded() const { return in_force_.is_unsharded(); }
-  // Whether all keys are in kUnshardedSlot, so that the other slots need no visit.
+  // Whether all keys are in kHomeSlot, so that the other slots need no visit.
   [[nodiscard]] bool has_one_slot() const { return is_unsharded() && (!is_moving() || other_.is_unsharded()); }
   // The same, and no process can have other rules in force without asking that slot for its keys. So the head of that
   // slot may rely on this even if its map is outdated.
@@ -173,6 +193,8 @@ class Placement {
   bool changing_ = false;
 };
 
-[[nodiscard]] bool has_unsharded_rule(const std::vector<std::string>& rules);
+[[nodiscard]] bool has_home_rule(const std::vector<std::string>& rules);
+// The patterns of the spread rules, without their mark.
+[[nodiscard]] std::vector<std::string> spread_kinds(const std::vector<std::string>& rules);
 
 }  // namespace chainring::protocol

@@ -13,7 +13,10 @@ namespace {
 // What decides the slot.
 std::string reason_of(const Table& table, std::string_view key) {
   if (table.placement().is_unsharded()) return "sharding no, which keeps all keys in one slot";
-  const std::vector<std::string>& patterns = table.message().rules;
+  std::vector<std::string> patterns = table.message().rules;
+  if (!key.empty() && protocol::PlacementRules::compile(patterns)->tag_of(key).empty())
+    return "its home, because no rule spreads it";
+  std::erase_if(patterns, protocol::concerns_home);
   for (size_t count = 1; count <= patterns.size(); ++count) {
     const auto rules =
         protocol::PlacementRules::compile({patterns.begin(), patterns.begin() + static_cast<long>(count)});

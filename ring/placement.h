@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -56,8 +57,11 @@ inline constexpr uint32_t kGroupCount = kSlotCount / kSlotsPerGroup;
 // members, and half a second with a thousand. `in_force` is empty (nothing is placed yet) or has kSlotCount chains. Ids
 // in it that are no candidates belong to members that are gone. REQUIRES: copies >= 1; candidate ids and names
 // distinct; weights > 0.
+//
+// With `home`, slot 0 has that fraction of all bytes. It then keeps its members as far as the failure domains allow,
+// and these get fewer other slots, so that bytes follow the weights [home-is-pinned].
 [[nodiscard]] std::vector<Chain> target_table(std::span<const Candidate> candidates, uint32_t copies,
-                                              std::span<const Chain> in_force);
+                                              std::span<const Chain> in_force, std::optional<double> home = {});
 
 // The difference between the table in force and the target, for one slot.
 struct Move {

@@ -1,6 +1,7 @@
 // Computes the target table in four steps. Slots keep their members as far as allowed. Open places are filled by
 // preference. Members out of their bounds give or take slots. At last the heads are balanced.
 #include <algorithm>
+#include <cmath>
 #include <set>
 #include <span>
 #include <unordered_map>
@@ -16,15 +17,33 @@
 namespace chainring::ring {
 namespace {
 
+// The weights by which the slots other than the home are shared out. Each member of the home has its bytes already.
+std::vector<Candidate> weighed_beside_home(std::span<const Candidate> members, uint32_t copies, const Places& chain,
+                                           std::optional<double> home) {
+  constexpr uint32_t kFineWeight = 100;
+  std::vector<Candidate> weighed(members.begin(), members.end());
+  if (home.value_or(0) == 0) return weighed;
+  const uint32_t factor = std::max(1U, kFineWeight / std::ranges::max(members, {}, &Candidate::weight).weight);
+  double sum = 0;
+  for (Candidate& member : weighed) sum += member.weight *= factor;
+  for (const uint32_t place : chain) {
+    uint32_t& weight = weighed[place].weight;
+    weight = static_cast<uint32_t>(std::max(1L, std::lround(weight - *home * sum / copies)));
+  }
+  return weighed;
+}
+
 // The assignment of places in chains. Members are indices into the candidates sorted by name, so that the order of the
 // input does not matter. Chains are sorted until their heads are chosen.
 class PlaceAssignment final : public Assignment {
  public:
-  PlaceAssignment(std::span<const Candidate> members, uint32_t copies, std::vector<Places> in_force)
+  PlaceAssignment(std::span<const Candidate> members, uint32_t copies, std::vector<Places> in_force,
+                  std::optional<double> home)
       : members_(members),
         copies_(copies),
+        has_home_(home.has_value()),
         is_small_(is_small_cluster(members.size(), copies)),
-        domains_(members, copies),
+        domains_(weighed_beside_home(members, copies, in_force.front(), home), copies),
         groups_(members),
         in_force_(std::move(in_force)),
         chains_(in_force_),
@@ -69,6 +88,7 @@ class PlaceAssignment final : public Assignment {
 
   std::span<const Candidate> members_;
   uint32_t copies_;
+  bool has_home_;
   bool is_small_;
   Domains domains_;
   Groups groups_;
@@ -83,7 +103,9 @@ std::vector<Places> PlaceAssignment::build() {
     keep();
     fill(*this);
   }
+  const Places home = chains_.front();
   balance(*this);
+  if (has_home_) chains_.front() = home;  // its members differ from their shares by one slot at most
 
   std::vector<bool> settled(kSlotCount);
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
@@ -196,8 +218,8 @@ uint32_t chain_length(std::span<const Candidate> candidates, uint32_t copies) {
   return std::min(copies, static_cast<uint32_t>(nodes.size()));
 }
 
-std::vector<Chain> target_table(std::span<const Candidate> candidates, uint32_t copies,
-                                std::span<const Chain> in_force) {
+std::vector<Chain> target_table(std::span<const Candidate> candidates, uint32_t copies, std::span<const Chain> in_force,
+                                std::optional<double> home) {
   ASSERT(copies >= 1, "a chain has at least one member");
   ASSERT(in_force.empty() || in_force.size() == kSlotCount, "a table has a chain for each slot");
   std::vector<Chain> target(kSlotCount);
@@ -205,7 +227,12 @@ std::vector<Chain> target_table(std::span<const Candidate> candidates, uint32_t 
 
   const std::vector<Candidate> members = sorted_by_name(candidates);
   const uint32_t length = chain_length(members, copies);
-  const std::vector<Places> chains = PlaceAssignment(members, length, remaining(members, in_force)).build();
+  std::vector<Places> kept = remaining(members, in_force);
+  std::vector<Places> chains = PlaceAssignment(members, length, kept, home).build();
+  if (home.value_or(0) > 0 && !std::ranges::is_permutation(chains.front(), kept.front())) {
+    kept.front() = chains.front();  // the weights depend on the members of the home
+    chains = PlaceAssignment(members, length, std::move(kept), home).build();
+  }
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     for (const uint32_t place : chains[slot]) target[slot].push_back(members[place].id);
   }

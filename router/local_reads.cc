@@ -40,9 +40,9 @@ bool LocalReads::is_open() {
   for (size_t i = 0; i < count; ++i) reads[i]->key_hash = keys_[i].hash;
 }
 
-// With sharding, few reads have the slot of a write, and the client would wait for its other slots too.
+// Outside the home, few reads have the slot of a write, and the client would wait for its other slots too.
 bool LocalReads::is_worth_waiting(session::ClientId client, Slot slot) {
-  if (!table_.placement().is_unsharded() || !dispatcher_.reads_anywhere() ||
+  if (slot != protocol::kHomeSlot || !table_.placement().has_home() || !dispatcher_.reads_anywhere() ||
       !dispatcher_.ends_with_sent_write(slot, client))
     return false;
   return std::ranges::any_of(table_.range(slot).chain, [this](MemberId member) {
@@ -101,11 +101,10 @@ bool LocalReads::answer(const auto& request, session::LocalRead read, Args logge
          answer(request, {{&command, 1}, {&key, 1}, protocol::kRequestSingle, request.bytes.size()}, request.args);
 }
 
-// A command that would become a transaction follows all earlier requests of its client.
+// A command that cannot be split follows all earlier requests of its client [transaction-order].
 [[gnu::noinline]] bool LocalReads::try_several_keys(const session::ClientRequest& request) {
   const protocol::CommandSpec& command = *request.command;
-  const std::string_view split = clients_.env().settings.text(Setting::split_commands);
-  if (!request.alone && (!can_be_split(command) || must_be_atomic(command, split, 0, 0))) return false;
+  if (!request.alone && !can_be_split(command)) return false;
   commands_.clear();
   keys_.clear();
   if (!add_command(command, request.args, request.db)) return false;

@@ -154,7 +154,8 @@ void Requests::start_operations() {
     const std::string_view error = outages_.refusal_of_signal(request.ticket, session::rank_of(command));
     if (!error.empty()) return clients_.complete(request.ticket, error);
   }
-  if (dispatcher_.joint_reads().has_snapshots(request.ticket.client)) return start_spanning(request, deadline);
+  if (is_new(request) && !request.is_placed && dispatcher_.joint_reads().has_snapshots(request.ticket.client))
+    return start_spanning(request, deadline);
   if (is_new(request) && protocol::may_write(command)) note_places(plan_, *request.written);
   if (is_long) return begin_alone<LongSplit>(request, deadline, placing());
   if (plan_.kind == Plan::Kind::split) make_atomic(request);
@@ -190,9 +191,10 @@ void Requests::start_operations() {
     case Plan::Kind::all_slots:
       if (protocol::may_write(command) && table_.placement().has_one_slot()) {  // [one-redis]
         const uint16_t flags = flags_of(request) | protocol::kOnlySlot;
-        return begin_alone<LoneRequest>(request, deadline, protocol::kUnshardedSlot, flags, request.bytes);
+        return begin_alone<LoneRequest>(request, deadline, protocol::kHomeSlot, flags, request.bytes);
       }
-      if (protocol::may_write(command)) return begin_alone<Flush>(request, deadline);
+      if (protocol::may_write(command))
+        return begin_alone<Flush>(request, deadline, is_listed(split_commands(), command.name));
       return begin_alone<Fanout>(request, deadline);
     case Plan::Kind::scan:
       return begin_alone<Scan>(request, deadline);
@@ -239,9 +241,12 @@ std::vector<Place> Requests::places_of_transaction(Place first, const protocol::
 }
 
 // [split-commands]. The first cluster map may put all keys into one slot, where every command is atomic [one-slot].
+std::string_view Requests::split_commands() const {
+  return table_.version() == 0 ? std::string_view() : settings_.text(Setting::split_commands);
+}
+
 void Requests::make_atomic(const session::ClientRequest& request) {
-  const std::string_view listed = table_.version() == 0 ? std::string_view() : settings_.text(Setting::split_commands);
-  if (!must_be_atomic(*request.command, listed, plan_.keys.size(), request.bytes.size())) return;
+  if (!must_be_atomic(*request.command, split_commands(), plan_.keys.size(), request.bytes.size())) return;
   plan_.kind = Plan::Kind::spans;
   plan_.place = first_slot_of(plan_);
 }
@@ -280,7 +285,7 @@ void Requests::forward(const session::ClientRequest& request, Place place, std::
   session::Rank rank = place == kRingPlace ? session::Rank::none : session::rank_of(command);
   if (is_publishing_script) rank = is_slot(place) ? session::Rank::publishing_script : session::Rank::publishing_lock;
   // It need not wait for the writes to its own slot [messages-in-line].
-  if (rank == session::Rank::message && table_.placement().is_unsharded()) rank = session::Rank::publishing_script;
+  if (rank == session::Rank::message && table_.placement().has_home()) rank = session::Rank::publishing_script;
   const std::string_view key = Dispatcher::Submission::key_of(command, request.args);
   const Recipient to{request.ticket};
   const uint64_t client = request.names_client ? request.ticket.client : 0;
@@ -350,7 +355,7 @@ std::string_view Requests::has_waited(Outstanding& request) {
 
 // For commands without keys: the first slot whose head is linked.
 Place Requests::served_slot() const {
-  if (table_.placement().is_unsharded()) return protocol::kUnshardedSlot;
+  if (table_.placement().has_home()) return protocol::kHomeSlot;
   for (const protocol::TableRange& range : table_.message().ranges) {
     if (links_.open_lane(range.first) != nullptr) return range.first;
   }
@@ -390,6 +395,7 @@ void Requests::transaction(const session::ClientTransaction& transaction) {
     const std::optional<Place> place = transaction.spans ? std::nullopt : std::optional(transaction.place);
     request.bytes = eval_texts_.with_texts(lazy, place);
   }
+  if (transaction.spans && try_pipeline(transaction, request.deadline)) return;
   if (transaction.spans || dispatcher_.joint_reads().has_snapshots(client)) {
     request.flags = spanning_flags(flags);
     request.alone = transaction.alone;
@@ -439,30 +445,6 @@ void Requests::submit_spanning(Dispatcher::Submission request, const protocol::L
   if (TrackedRead::try_begin(operations_, clients_, placing(), request, lazy)) return;
   request.place = contended_keys_.choose_home(lazy, request.bytes.size(), placing(), request.place);
   lines_.add({Needs::round, request, command});
-}
-
-// A request follows if it can wait in its client's queue, or if it changes only the connection. A script in one slot
-// does not follow, because each of its calls would cross the network. Neither does a request that may block.
-bool Requests::may_follow(const session::Client& client, const session::ParsedRequest& request) {
-  using Id = protocol::CommandId;
-  const protocol::CommandSpec& command = *request.command;
-  const session::Transaction& queued = client.transaction;
-  if (!lines_.has_room(client.id) || client.options.guarded || clients_.tracking().tracks(client.id)) return false;
-  if (command.id == Id::exec) {
-    return is_slot(queued.place().value_or(kLockPlace)) && queued.next_wide().empty() &&
-           (queued.spans() || !queued.runs_scripts());
-  }
-  if (queued.open() || command.id == Id::multi || command.id == Id::select || command.id == Id::ping)
-    return command.id != Id::reset;
-  if (!command.has(protocol::kPlain) && !protocol::runs_script(command)) return false;
-  if (is_long_split(command, request.args.size(), request.bytes.size())) return false;
-  route(command, request.args, placing(), plan_);
-  if (plan_.kind == Plan::Kind::spans) return true;
-  const auto in_slot = [](const Plan::Key& key) { return is_slot(key.place); };
-  if (plan_.kind == Plan::Kind::refused || plan_.keys.empty() || !std::ranges::all_of(plan_.keys, in_slot))
-    return false;
-  return !protocol::runs_script(command) ||
-         spanning_scripts_.way_of(request.args[1], plan_.place) == SpanningScripts::Way::spanning;
 }
 
 // The first key stands for all.

@@ -66,6 +66,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
     return one == other || (one <= kLockPlace && other <= kLockPlace);
   }
   [[nodiscard]] bool may_follow(const session::Client& client, const session::ParsedRequest& request) override;
+  [[nodiscard]] bool waits_for_order(const session::Client& client, const session::ParsedRequest& request) override;
   [[nodiscard]] bool admits_heavy(const session::Client& client, const session::ParsedRequest& request) override;
   [[nodiscard]] bool reads_after_commit(session::ClientId client, Slot slot) override {
     return local_reads_.has_node() && local_reads_.is_worth_waiting(client, slot);
@@ -126,6 +127,8 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   void forward(const session::ClientRequest& request, Place place, std::string_view bytes, Micros deadline,
                bool is_publishing_script = false);
   void start(const session::ClientRequest& request, Micros deadline);
+  [[nodiscard]] std::string_view split_commands() const;
+  [[nodiscard]] bool try_pipeline(const session::ClientTransaction& transaction, Micros deadline);
   // These four REQUIRE that the request is in plan_.
   void make_atomic(const session::ClientRequest& request);
   void start_at_one_place(const session::ClientRequest& request, Micros deadline);

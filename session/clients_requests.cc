@@ -62,13 +62,11 @@ bool asks_to_wait_for_lock(const CommandSpec& command, std::span<const std::stri
   return call.ok() && call->wait > 0;
 }
 
-// A snapshot may still become a transaction, so only what can be a snapshot too may follow it [joint-order].
-[[gnu::noinline]] bool waits_for_snapshots(Client& client, const ParsedRequest& request) {
-  const CommandSpec& command = *request.command;
-  client.state.awaits_snapshots = client.replies.pending() > 0;
-  if (!client.state.awaits_snapshots || command.id == CommandId::multi || command.id == CommandId::exec) return false;
-  return !protocol::reads_jointly(command) || request.bytes.size() > protocol::kJointReadBytesMax ||
-         (command.has(protocol::kOneKey) && !client.transaction.open());
+// [joint-order]
+[[gnu::noinline]] bool waits_for_order(Backend& backend, Client& client, const ParsedRequest& request) {
+  if (client.replies.pending() > 0) return backend.waits_for_order(client, request);
+  client.state.awaits_snapshots = false;
+  return false;
 }
 
 // Whether the requests are all `bytes` of the input, and have at most one run of writes. That run would have to wait
@@ -259,7 +257,9 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
     if (const std::optional<Verdict> verdict = check_rights(client, request)) return verdict;
   }
   if (pauses_->holds(client, *command, args)) return postpone(client, HoldReason::pause);
-  if (client.state.awaits_snapshots && waits_for_snapshots(client, request)) return postpone(client, HoldReason::order);
+  const bool concerns_snapshots =
+      client.state.awaits_snapshots || (!request.is_placed && command->has(protocol::kReadonly));
+  if (concerns_snapshots && waits_for_order(env_.backend, client, request)) return postpone(client, HoldReason::order);
   const bool would_overtake = client.state.queued && !env_.backend.may_follow(client, request);
   if ((would_overtake || follows_earlier_requests(client, *command)) && client.replies.pending() > 0)
     return postpone(client, HoldReason::order);

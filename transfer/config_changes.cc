@@ -22,7 +22,7 @@ void merge_config(engine::BackupConfig& config, const engine::BackupConfig& late
   append_missing(config.lock_prefixes, later.lock_prefixes);
   append_missing(config.lock_patterns, later.lock_patterns);
   append_missing(config.placement_rules, later.placement_rules);
-  std::erase(config.placement_rules, protocol::kUnshardedRule);
+  std::erase_if(config.placement_rules, protocol::concerns_home);
   append_missing(config.scripts, later.scripts);
   for (const auto& [name, value] : later.settings) config.settings[name] = value;
 }
@@ -30,7 +30,7 @@ void merge_config(engine::BackupConfig& config, const engine::BackupConfig& late
 engine::BackupConfig restored_rules(const engine::BackupConfig& cluster, const engine::BackupConfig& backup,
                                     bool has_keys) {
   engine::BackupConfig wanted = cluster;
-  std::erase(wanted.placement_rules, protocol::kUnshardedRule);  // rule_changes() leaves it alone
+  std::erase_if(wanted.placement_rules, protocol::concerns_home);  // rule_changes() leaves them alone
   // The prefixes of a cluster never change, but a pattern makes the same names locks.
   std::vector<std::string> patterns = backup.lock_patterns;
   for (const std::string& prefix : backup.lock_prefixes) {
@@ -64,7 +64,7 @@ std::vector<RuleChange> rule_changes(const std::vector<std::string>& present, co
   std::vector<RuleChange> changes;
   auto next = wanted.begin();  // the first rule that is not in its place yet
   for (const std::string& rule : present) {
-    if (rule == protocol::kUnshardedRule) continue;
+    if (protocol::concerns_home(rule)) continue;
     if (next != wanted.end() && rule == *next) ++next;
     if (std::ranges::count(wanted, rule) == 0) changes.push_back({false, rule});
   }

@@ -121,15 +121,19 @@ SETTING(initial_nodes, "initial-nodes", integer, cluster, .roles = kCoordinator,
     .everyday = true, .under_up = "the cluster waits for all nodes, and --nodes gives their number",
     .doc = "The number of nodes that must register before the first slots are assigned. With 0, the cluster waits for "
            "RING ADD.")
-SETTING(on_loss, "on-loss", choice, cluster, .roles = kCoordinator, .initial = "wait", .choices = "wait|empty",
+SETTING(on_loss, "on-loss", choice, cluster, .roles = kCoordinator, .initial = "auto", .choices = "auto|wait|empty",
     .doc = "What happens when every copy of a slot is lost: wait for an operator, or serve the slot again, empty. With "
-           "empty, an absent node is given up after repair-after-ms. After a restart of all nodes, slots that were "
-           "never saved always restart empty.")
+           "empty, an absent node is given up after repair-after-ms. auto waits, except in a pure cache with one copy. "
+           "After a restart of all nodes, slots that were never saved always restart empty.")
 SETTING(founding, "founding", choice, cluster, .roles = kCoordinator, .initial = "new", .choices = "new|recover",
     .doc = "What coordinators with empty directories do: bootstrap a new cluster, or wait for chainring recover.")
 SETTING(sharding, "sharding", boolean, cluster, .roles = kCoordinator, .initial = "yes",
-    .doc = "Whether a new cluster spreads its keys over the slots. With no, they share one slot. Under chainring host, "
-           "the default is no if every node holds every key. An existing cluster is switched with chainring reshard.")
+    .doc = "Whether a new cluster spreads all its keys. With no, they stay at home, apart from the kinds that fill the "
+           "memory. Under chainring host, the default is no, except for a pure cache with one copy. An existing "
+           "cluster is switched with chainring reshard.")
+SETTING(auto_spread, "auto-spread", boolean, cluster, .roles = kNode, .initial = "yes", .live = true, .shared = true,
+    .doc = "Whether the cluster spreads the largest kinds of keys by itself, when its home has outgrown its share of "
+           "the memory.")
 SETTING(placement_rules, "placement-rules", text, cluster, .roles = kCoordinator,
     .initial = "bull:(*):**,bq:(*):**,(unacked)**,(dramatiq):**",
     .is_list = true,
@@ -305,10 +309,11 @@ SETTING(local_sockets, "local-sockets", boolean, network, .initial = "yes",
 SETTING(parked_bytes_max, "parked-bytes-max", bytes, clients, .roles = kRouter, .initial = "67108864", .least = kMiB,
     .greatest = 64 * kGiB, .live = true,
     .doc = "How many bytes of requests for unavailable slots a router queues before it stops reading from clients.")
-SETTING(split_commands, "split-commands", text, clients, .roles = kDataPath, .initial = "del,exists,mget,touch,unlink",
-    .is_list = true, .live = true, .shared = true,
+SETTING(split_commands, "split-commands", text, clients, .roles = kDataPath, .is_list = true, .live = true,
+    .shared = true,
     .doc = "The commands that a router splits if their keys are in several slots. A split command is faster, but not "
-           "atomic. The list is comma-separated, and can name del, exists, mget, mset, touch and unlink.")
+           "atomic. The list is comma-separated, and can name del, exists, flushall, flushdb, mget, mset, swapdb, "
+           "touch and unlink. With exec, a transaction of only plain SETs and deletions runs as a pipeline.")
 SETTING(read_from, "read-from", choice, clients, .roles = kRouter, .initial = "any", .choices = "head|any",
     .live = true,
     .doc = "Where a router sends reads: to any replica of the slot, depending on load, or only to the head of its "

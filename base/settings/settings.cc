@@ -251,11 +251,12 @@ Status Settings::set(Setting id, std::string_view value) {
       if (id == S::split_commands) {
         canonical = to_lower(canonical);
         const auto can_be_split = [](std::string_view name) {
-          return is_one_of(name, "del|exists|mget|mset|touch|unlink");
+          return is_one_of(name, "del|exec|exists|flushall|flushdb|mget|mset|swapdb|touch|unlink");
         };
         if (!std::ranges::all_of(split_exactly(canonical, ','), can_be_split)) {
           return refuse(spec, value,
-                        "expected some of del, exists, mget, mset, touch and unlink, with commas between them");
+                        "expected some of del, exec, exists, flushall, flushdb, mget, mset, swapdb, touch and unlink, ",
+                        "with commas between them");
         }
       }
       if (id == S::evict_only) {

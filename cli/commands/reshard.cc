@@ -17,6 +17,7 @@
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "coordinator/report/findings.h"
+#include "coordinator/report/sharding.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -28,9 +29,8 @@ constexpr Micros kSilenceMax = 60 * kMicrosPerSecond;       // while watching
 constexpr Micros kRollbackWaitMax = 15 * kMicrosPerSecond;  // while no slot can move [cancel-ends]
 constexpr Micros kRegisterTimeout = 30 * kMicrosPerSecond;
 constexpr Micros kNodeRemovalTimeout = 20 * kMicrosPerSecond;
-constexpr const char* kPlanOfGrowth =
-    "`chainring up` starts a new node only with `chainring reshard add`, so there is no plan for it beforehand.\n"
-    "A new node can switch sharding on. `chainring reshard plan --sharding yes` shows what that would do.";
+constexpr Micros kCensusWaitMax = 20 * kMicrosPerSecond;
+constexpr const char* kPlannedNode = "new";
 constexpr const char* kKeyMoveIsFinal =
     "keys are moving to other slots, and that cannot be cancelled; make the opposite change afterwards";
 
@@ -150,6 +150,7 @@ class Reshard {
     const Result<client::StatusReport> report = ring_.status();
     const int64_t held = report ? copies_held(*report) : 0;
     console::print_now(concat(outcome_text(change, held), known ? concat(": ", totals_text(last_)) : "", '\n'));
+    if (report && report->home && report->sharding) console::print_now(coordinator::home_text(*report->home));
     const bool is_repairing =
         report && (report->reshard.state == client::ReshardState::moving || !lack_of_room(report).empty());
     if (held > 0 && held < report->copies && !is_repairing)
@@ -374,26 +375,27 @@ class Reshard {
   }
 
   int plan() {
-    const int exit_status = print_report(plan_words(), client::parse_plan, [this](const client::PlanReport& plan) {
-      return to_text(plan) + (plan.spreading ? spreading_warning() : "");
-    });
-    if (exit_status != console::kDone && adds_unstarted_node()) {
-      const Result<client::StatusReport> report = ring_.status();
-      if (report && !report->sharding) print_note(kPlanOfGrowth);
+    for (const Micros end = io::read_mono() + kCensusWaitMax; io::read_mono() < end;) {
+      const Result<std::string> json = ring_.ask(plan_words());
+      const Result<client::PlanReport> plan = json ? client::parse_plan(*json) : json.status();
+      if (!plan || !plan->spreading || !plan->spreading->is_counting || !interrupts_.wait(kAskEvery)) break;
     }
-    return exit_status;
-  }
-
-  bool adds_unstarted_node() const {
-    return up_ && command_.change && command_.change->kind == client::RingChange::Kind::add &&
-           !contains(up_->nodes, command_.change->name);
+    return print_report(plan_words(), client::parse_plan, [this](const client::PlanReport& plan) {
+      return to_text(plan) + (plan.spreading ? spreading_warning(*plan.spreading) : "");
+    });
   }
 
   // Only the nodes know the sizes of single keys, so the leader's plan cannot tell this.
-  std::string spreading_warning() const {
-    const Result<std::string> misfit = ask_why_keys_cannot_spread(endpoint_);
-    if (!misfit) return concat("Warning: the keys were not checked: ", ring_.explain(misfit.status()), '\n');
-    return misfit->empty() ? "" : concat("Warning: the change would wait, because ", printable(*misfit), ".\n");
+  std::string spreading_warning(const client::PlanReport::Spreading& spreading) const {
+    std::vector<std::optional<std::string>> kinds;
+    if (spreading.all_keys || !spreading.home_bytes) kinds.emplace_back();
+    for (const coordinator::KindReport& kind : spreading.kinds) kinds.emplace_back(kind.pattern);
+    for (const std::optional<std::string>& kind : kinds) {
+      const Result<std::string> misfit = ask_why_keys_cannot_spread(endpoint_, kind);
+      if (!misfit) return concat("Warning: the keys were not checked: ", ring_.explain(misfit.status()), '\n');
+      if (!misfit->empty()) return concat("Warning: the change would wait, because ", printable(*misfit), ".\n");
+    }
+    return {};
   }
 
   int status() {
@@ -455,13 +457,13 @@ void add_changes(console::CommandBuilder app, ReshardCommand& command, ReshardCo
   const auto add = [&](Kind kind, const char* name, const char* doc) {
     return app.add_subcommand(name, doc).fallthrough().callback([&command, change, kind, verb] {
       command.verb = verb;
-      command.change = client::RingChange{kind, change->name, change->number};
+      const bool plans_new_node = kind == Kind::add && verb == ReshardCommand::Verb::plan && change->name.empty();
+      command.change = client::RingChange{kind, plans_new_node ? kPlannedNode : change->name, change->number};
     });
   };
   console::CommandBuilder added = add(Kind::add, "add", "Give slots to a node that has registered.");
   if (verb == ReshardCommand::Verb::plan) {
-    added.add_option("NAME", change->name, "The name of the node.").required();
-    added.footer(kPlanOfGrowth);
+    added.add_option("NAME", change->name, "The name of the node, which need not have started. [a new one]");
   } else {
     added.add_option("NAME", change->name, "The name of the node. [a new node, which `chainring up` starts]");
   }
@@ -493,7 +495,7 @@ console::CommandParser define_reshard(console::CommandBuilder app) {
   client::add_cluster_options(app, *command);
   app.add_option_function(
          "--sharding", [command](const std::string& value) { command->sharding = value; },
-         "Spread the keys over all slots, or keep them in one. The only subcommand that it takes is plan.")
+         "Spread all keys, or bring home all that fit. The only subcommand that it takes is plan.")
       .type_name("yes|no");
   app.add_flag("--no-wait", command->no_wait, "Exit as soon as the change has begun, without showing progress.");
   app.add_flag("--watch", command->watch, "With status: keep showing the progress until the change is complete.");

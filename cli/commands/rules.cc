@@ -17,6 +17,7 @@
 #include "console/print.h"
 #include "console/progress_display.h"
 #include "console/secret_input.h"
+#include "coordinator/report/sharding.h"
 #include "io/real_clock.h"
 #include "protocol/placement_rules.h"
 
@@ -64,7 +65,7 @@ Result<RulesPlan> ask_rules_plan(const RulesCommand& command, const client::Redi
 
 RulesCommand sharding_command(const client::ClusterOptions& cluster, bool to_sharding) {
   return {cluster, to_sharding ? RulesCommand::Verb::remove : RulesCommand::Verb::add,
-          std::string(protocol::kUnshardedRule)};
+          std::string(protocol::kHomeRule)};
 }
 
 std::string outcome_text(const RulesCommand& command, const client::RedisReply& answer) {
@@ -78,6 +79,11 @@ std::string outcome_text(const RulesCommand& command, const client::RedisReply& 
     text = answer.integer != 0 ? "removed\n" : concat("nothing to do: there is no such ", noun, '\n');
   }
   return text;
+}
+
+std::string placement_text(const client::StatusReport& status) {
+  if (!status.sharding) return "all keys are in one slot\n";
+  return status.home ? coordinator::home_text(*status.home) : "the keys are spread over the slots\n";
 }
 
 // A script that captures the output may still have the terminal as its input, and nobody would see the question.
@@ -118,21 +124,22 @@ class RulesRun {
   int run_switch(const ShardingSwitch& wanted) {
     const Result<client::StatusReport> status = ring_.status();
     if (!status) return failed(ring_.explain(status.status()));
-    const std::string outcome =
-        wanted.to_sharding ? "the keys are spread over the slots\n" : "all keys are in one slot\n";
-    if (status->sharding != wanted.to_sharding) {
-      if (const Status fits = show_switch_plan(*status); !fits.ok()) return failed(fits.message());
+    if (wanted.to_sharding ? coordinator::has_home(*status) : status->sharding) {
+      if (const Status fits = show_switch_plan(*status, wanted.to_sharding); !fits.ok()) return failed(fits.message());
       if (wanted.only_plans) return console::kDone;
       if (const auto begun = begin_move(); !begun) return failed(begun.status().message());
     } else if (!status->keys_moving) {
-      console::print_now(concat("nothing to do: ", outcome));
+      console::print_now(concat("nothing to do: ", placement_text(*status)));
       return console::kDone;
     }
     if (wanted.only_plans || !wanted.waits) {
       console::print_now("the keys are moving; `chainring status` says so until they have arrived\n");
       return console::kDone;
     }
-    return follow_move(outcome);
+    if (follow_move("") != console::kDone) return console::kFailed;
+    const Result<client::StatusReport> after = ring_.status();
+    console::print_now(after ? placement_text(*after) : "the keys have moved\n");
+    return console::kDone;
   }
 
   int follow_move(std::string_view outcome) {
@@ -152,13 +159,13 @@ class RulesRun {
   }
 
   // The error says why the switch would be refused.
-  Status show_switch_plan(const client::StatusReport& status) const {
+  Status show_switch_plan(const client::StatusReport& status, bool to_sharding) const {
     if (status.keys_moving)
       return {ErrorCode::unavailable, "keys are still moving for an earlier change; try again afterwards"};
     const Result<RulesPlan> plan = ask_rules_plan(command_, endpoint_);
     if (!plan) return ring_.explained(plan.status());
     if (!plan->misfit.empty()) return {ErrorCode::invalid_argument, plan->misfit};
-    console::print_now(sharding_plan_text(*plan, status));
+    console::print_now(sharding_plan_text(*plan, status, to_sharding));
     return {};
   }
 
@@ -245,8 +252,12 @@ int follow_key_move(const client::ClusterOptions& cluster) {
   return RulesRun(command, *found, "reshard", "again").follow_move("the keys have moved\n");
 }
 
-Result<std::string> ask_why_keys_cannot_spread(const client::RedisEndpoint& endpoint) {
-  const Result<RulesPlan> plan = ask_rules_plan(sharding_command({}, true), endpoint);
+Result<std::string> ask_why_keys_cannot_spread(const client::RedisEndpoint& endpoint,
+                                               const std::optional<std::string>& kind) {
+  const RulesCommand command = kind
+                                   ? RulesCommand{{}, RulesCommand::Verb::add, concat(protocol::kSpreadRuleMark, *kind)}
+                                   : sharding_command({}, true);
+  const Result<RulesPlan> plan = ask_rules_plan(command, endpoint);
   if (!plan) return plan.status();
   return plan->misfit;
 }
@@ -260,6 +271,7 @@ console::CommandParser define_rules(console::CommandBuilder app) {
       "For a key without a {hash tag}, the part that a rule matches in parentheses chooses the slot.\n"
       "For example, bull:(*):** keeps all keys of one BullMQ queue in one slot.\n"
       "* matches any text without a colon, and ** matches any text. The first rule that matches is used.\n"
+      "In a cluster with a home, spread:session:# lets the keys session:ID leave it. # matches an id.\n"
       "If a change gives existing keys other slots, the command shows their number and size. It moves them if you\n"
       "confirm at a terminal or give --move, and otherwise refuses the change. Applications can keep running.\n"
       "Ctrl-C only stops the display, and the move continues. See docs/operations/rules.md.");

@@ -1,6 +1,7 @@
 // `chainring rules` and `chainring lock pattern` list and change the placement rules and the lock patterns.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "client/find_cluster.h"
@@ -28,8 +29,9 @@ struct ShardingSwitch {
 [[nodiscard]] int switch_sharding(const client::ClusterOptions& cluster, const ShardingSwitch& wanted);
 // Shows the progress of a move of keys until it has ended. Returns the exit status of `chainring reshard`.
 [[nodiscard]] int follow_key_move(const client::ClusterOptions& cluster);
-// Lets the nodes count the keys of a cluster without sharding. Returns why they cannot be spread, or an empty text.
-[[nodiscard]] Result<std::string> ask_why_keys_cannot_spread(const client::RedisEndpoint& endpoint);
+// Lets the nodes count the keys of this kind at home, or all. Returns why they cannot be spread, or an empty text.
+[[nodiscard]] Result<std::string> ask_why_keys_cannot_spread(const client::RedisEndpoint& endpoint,
+                                                             const std::optional<std::string>& kind);
 
 [[nodiscard]] console::CommandParser define_rules(console::CommandBuilder app);
 

@@ -63,8 +63,7 @@ std::string rules_plan_text(const RulesPlan& plan) {
          direct_clients_warning(plan, "do not know the rules, and may fail on keys that match one");
 }
 
-std::string sharding_plan_text(const RulesPlan& plan, const coordinator::StatusSummary& status) {
-  const bool to_sharding = !status.sharding;
+std::string sharding_plan_text(const RulesPlan& plan, const coordinator::StatusSummary& status, bool to_sharding) {
   coordinator::SwitchedData data{plan.keys, plan.bytes, coordinator::has_logs(status)};
   for (const auto& member : status.members) {
     if (member.load && member.slots > 0) data.memory_max = std::max(data.memory_max, member.load->memory_max);
@@ -73,7 +72,7 @@ std::string sharding_plan_text(const RulesPlan& plan, const coordinator::StatusS
   text += eviction_warning(plan);
   if (to_sharding) return text;
   if (!coordinator::all_hold_every_key(status))
-    text += "Warning: one chain will hold all keys, and the other nodes or workers none.\n";
+    text += "Kinds of keys that are too large for the home stay spread, unless auto-spread is no.\n";
   return text + direct_clients_warning(plan, "expect keys in the slots of their hashes; see docs/clients.md");
 }
 

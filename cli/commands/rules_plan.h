@@ -38,7 +38,8 @@ struct RulesProgress {
 // Whole lines, or an empty text if no key would move.
 [[nodiscard]] std::string rules_plan_text(const RulesPlan& plan);
 // Whole lines about a switch of sharding in a cluster with this status [one-slot].
-[[nodiscard]] std::string sharding_plan_text(const RulesPlan& plan, const coordinator::StatusSummary& status);
+[[nodiscard]] std::string sharding_plan_text(const RulesPlan& plan, const coordinator::StatusSummary& status,
+                                             bool to_sharding);
 // One line, without its end.
 [[nodiscard]] std::string rules_progress_line(const RulesProgress& progress);
 

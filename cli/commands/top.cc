@@ -56,17 +56,21 @@ TopFormat top_format(const TopCommand& command, bool is_live) {
   return {.count = static_cast<size_t>(command.count), .cluster_options = options, .moves_unasked = !is_live};
 }
 
-// A user who may not read the status is shown the rules.
-TopRemedy ask_remedy(const Result<protocol::TopReport>& report, Result<client::RedisClient>& router) {
-  if (!report || !router || (report->rules.empty() && report->awaited_keys.empty())) return TopRemedy::none;
+// A user who may not read the status is shown the rules, and nothing about the home.
+void add_status(const Result<protocol::TopReport>& report, Result<client::RedisClient>& router, TopFormat& format) {
+  format.remedy = TopRemedy::none;
+  format.home.reset();
+  if (!report || !router) return;
   const Result<client::RedisReply> reply = router->command({"RING", "STATUS", "JSON"});
-  if (!reply) {
-    if (!reply.status().is(ErrorKind::no_permission)) router = reply.status();
-    return TopRemedy::rules;
+  if (!reply && !reply.status().is(ErrorKind::no_permission)) router = reply.status();
+  const Result<client::StatusReport> status = reply ? client::parse_status(reply->text) : reply.status();
+  if (status) format.home = status->home;
+  if (report->rules.empty() && report->awaited_keys.empty()) return;
+  if (status && coordinator::can_do_without_sharding(*status)) {
+    format.remedy = TopRemedy::no_sharding;
+  } else if (!status || !coordinator::has_home(*status)) {
+    format.remedy = TopRemedy::rules;
   }
-  const Result<client::StatusReport> status = client::parse_status(reply->text);
-  if (status && !status->sharding) return TopRemedy::none;
-  return status && coordinator::can_do_without_sharding(*status) ? TopRemedy::no_sharding : TopRemedy::rules;
 }
 
 void draw_top(const Result<protocol::TopReport>& report, TopFormat format) {
@@ -88,7 +92,7 @@ int run_top(const TopCommand& command) {
   console::Interrupts interrupts;
   if (is_live) {
     for (;; report = ask_top(command, router)) {
-      format.remedy = ask_remedy(report, router);
+      add_status(report, router, format);
       draw_top(report, format);
       if (!interrupts.wait(kMicrosPerSecond)) return console::kDone;
     }
@@ -98,7 +102,7 @@ int run_top(const TopCommand& command) {
     report = ask_top(command, router);
   }
   if (!report) return fail(report.status());
-  format.remedy = ask_remedy(report, router);
+  add_status(report, router, format);
   console::print_now(command.json ? top_json(*report, format) : top_text(*report, format));
   return console::kDone;
 }

@@ -11,6 +11,7 @@
 #include "cli/commands/top_table.h"
 #include "console/phrases.h"
 #include "coordinator/report/json.h"
+#include "coordinator/report/sharding.h"
 #include "protocol/placement_rules.h"
 #include "protocol/usage/heavy_names.h"
 #include "protocol/usage/rule_choice.h"
@@ -54,6 +55,7 @@ struct TopView {
   std::vector<Suggestion> suggestions = {};
   uint64_t kept_bytes = 0, compression_saved_bytes = 0;
   std::vector<Kept> kept_prefixes = {};
+  std::optional<coordinator::HomeReport> home = {};
 };
 BOOST_DESCRIBE_STRUCT(TopView::Key, (),
                       (key, db, key_bytes, requests_per_s, bytes_per_s, memory_bytes, waiters, lost_ms, transactions))
@@ -66,7 +68,7 @@ BOOST_DESCRIBE_STRUCT(TopView::Command, (), (command, requests_per_s, share))
 BOOST_DESCRIBE_STRUCT(TopView, (),
                       (estimated, measured_ms, nodes, nodes_heard, keys, keys_sampled, memory_bytes,
                        hottest_by_requests, hottest_by_bytes, largest_keys, prefixes, commands, locks, awaited_keys,
-                       suggestions, kept_bytes, compression_saved_bytes, kept_prefixes))
+                       suggestions, kept_bytes, compression_saved_bytes, kept_prefixes, home))
 
 // On a low screen, the kinds get at least so many more rows than each list of keys.
 constexpr size_t kMoreKindRows = 4;
@@ -156,7 +158,7 @@ std::vector<TopView::Suggestion> suggested_rules(const protocol::TopReport& repo
 // A transaction counts for each of its keys, so the figures of keys cannot be added up.
 std::vector<TopView::Suggestion> suggested_switch(const protocol::TopReport& report, const TopView& view,
                                                   const TopFormat& format) {
-  TopView::Suggestion all{std::string(protocol::kUnshardedRule),
+  TopView::Suggestion all{std::string(protocol::kHomeRule),
                           concat("chainring reshard --sharding no", format.cluster_options)};
   for (const protocol::RuleCandidate& one : report.rules) {
     all.lost_ms += one.lost_us / kMicrosPerMilli;
@@ -181,6 +183,7 @@ TopView top_view(const protocol::TopReport& report, const TopFormat& format) {
                report.keys_sampled,
                report.memory_bytes};
   view.kept_bytes = protocol::total_counts(report.kept_contents)[protocol::kMemoryBytes];
+  view.home = format.home;
   view.kept_prefixes = kept_rows(report, count);
   view.compression_saved_bytes = report.saved_bytes;
   view.hottest_by_requests = hottest_rows(report, protocol::kRequests, count);
@@ -262,6 +265,7 @@ std::string top_summary(const TopView& view, size_t width) {
                             bytes_text(static_cast<int64_t>(view.memory_bytes)), " a copy)\n");
   if (view.nodes_heard < view.nodes)
     append_text(text, "Only ", view.nodes_heard, " of ", view.nodes, " nodes have answered.\n");
+  if (view.home) text += coordinator::home_text(*view.home);
   if (view.kept_bytes > 0) text += kept_line(view, width);
   if (view.compression_saved_bytes > 0) {
     append_text(text, "Compression saves ", bytes_text(static_cast<int64_t>(view.compression_saved_bytes)),

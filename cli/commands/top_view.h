@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "coordinator/report/reports.h"
 #include "protocol/wire/usage_messages.h"
 
 namespace chainring::cli {
@@ -19,6 +20,7 @@ struct TopFormat {
   size_t width = SIZE_MAX, height = SIZE_MAX;  // of the terminal; at least 1
   bool moves_unasked = false;                  // a suggested rule gets --move
   TopRemedy remedy = TopRemedy::rules;
+  std::optional<coordinator::HomeReport> home = {};
 };
 
 // The lists get shorter until the text and the cursor fit the terminal. A command wraps, so that it can be copied.

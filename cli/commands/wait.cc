@@ -16,6 +16,7 @@
 #include "console/progress_display.h"
 #include "coordinator/report/progress.h"
 #include "coordinator/report/settled.h"
+#include "coordinator/report/sharding.h"
 #include "io/real_clock.h"
 
 namespace chainring::cli {
@@ -32,7 +33,9 @@ std::string settled_text(const client::StatusReport& status, const client::Statu
   size_t copies = SIZE_MAX;
   for (const client::StatusReport::Range& range : status.ranges) copies = std::min(copies, range.chain.size());
   return concat("the ring has ", quantity_text(scaling.nodes, "node"), ", every slot has ",
-                quantity_text(copies, "copy", "copies"), ", and no move is due\n");
+                quantity_text(copies, "copy", "copies"), ", and no move is due\n",
+                status.home ? coordinator::home_text(*status.home) : "",
+                status.home && status.sharding ? coordinator::costs_of_spreading() : "");
 }
 
 class Wait {

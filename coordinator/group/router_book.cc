@@ -47,7 +47,7 @@ bool RouterBook::update(Micros now) {
   update_assignments(now);
   protocol::RouterList list{now >= complete_at_, {}};
   for (const auto& [key, entry] : addresses_) {
-    list.routers.push_back({key.first, key.second, entry.sentinel_port, entry.state});
+    list.routers.push_back({key.first, key.second, entry.sentinel_port, entry.state, entry.is_preferred});
   }
   for (const auto& [group, assigned] : assigned_) list.assignments.push_back({group, assigned.router});
   if (!list.complete) due_at_ = std::min(due_at_, complete_at_);
@@ -64,7 +64,9 @@ void RouterBook::find_addresses_that_are_up(Micros now) {
     due_at_ = std::min(due_at_, process.heard_at + lease_);
     const Key key{process.router.host, process.router.port};
     if (addresses_.size() >= protocol::kListedRoutersMax && !addresses_.contains(key)) continue;
-    Entry& entry = addresses_.try_emplace(key, Entry{.since = now}).first->second;
+    Entry& entry = addresses_.try_emplace(key, Entry{.since = now, .is_up = false}).first->second;
+    // One overloaded worker is enough, because clients cannot choose among them.
+    entry.is_preferred = process.router.is_preferred && (entry.is_preferred || !entry.is_up);
     entry.is_up = true;
     entry.sentinel_port = process.router.sentinel_port;
   }

@@ -50,6 +50,7 @@ class RouterBook {
     Micros since = 0;  // when the address last went up or down
     int failures = 0;
     bool is_up = true;
+    bool is_preferred = false;
   };
   struct Assigned {
     uint64_t router = protocol::kNoRouter;

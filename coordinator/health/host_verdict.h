@@ -49,7 +49,7 @@ enum class Remedy : uint8_t {
   no_culprit,  // most hosts would have to go
   unused,      // no chain has both ends
   hot_slot,    // this and the next three keep a fault from judge_hosts()
-  unsharded,   // as hot_slot, where that slot has all keys
+  unsharded,   // as hot_slot, in a cluster with a home
   saturated,
   starved,
 };

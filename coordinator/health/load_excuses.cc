@@ -16,10 +16,10 @@ constexpr Micros kTrafficComparedOver = 7 * kMicrosPerSecond;
 
 }  // namespace
 
-void LoadExcuses::on_load(MemberId member, const protocol::NodeLoad& load, bool is_unsharded, Micros now) {
+void LoadExcuses::on_load(MemberId member, const protocol::NodeLoad& load, bool heads_home, Micros now) {
   const auto overloads = [](const protocol::HotSlot& slot) { return slot.busy_us > kOverloadingSlotTakes; };
   // The time of a slot leaves out the network and the replication, which are most of the work for small writes.
-  const bool is_busy_head = is_unsharded && load.writes > 0 && load.overload.seconds > 0;
+  const bool is_busy_head = heads_home && load.writes > 0 && load.overload.seconds > 0;
   Load& last = loads_[member];
   last.at = now;
   last.bytes = load.bytes;

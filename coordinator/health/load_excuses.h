@@ -14,7 +14,7 @@ namespace chainring::coordinator {
 
 class LoadExcuses {
  public:
-  void on_load(MemberId member, const protocol::NodeLoad& load, bool is_unsharded, Micros now);
+  void on_load(MemberId member, const protocol::NodeLoad& load, bool heads_home, Micros now);
   // A move of keys is about to begin, and will carry so many bytes.
   void on_key_move(uint64_t bytes) { moving_bytes_ = bytes; }
   // Call it regularly. `is_slow` says whether some host or link is slow.

@@ -121,7 +121,7 @@ std::optional<Remedy> SickHosts::reason_to_wait(const HostFault::Key& key, const
   if (!is_silence(key.kind)) {
     if (is_starved_) return Remedy::starved;
     if (excuses_.has_hot_slot(key.one, witnesses_) || excuses_.has_hot_slot(key.other, witnesses_))
-      return ring_.is_unsharded() ? Remedy::unsharded : Remedy::hot_slot;
+      return ring_.has_home() ? Remedy::unsharded : Remedy::hot_slot;
     if (is_slowness(key.kind) && excuses_.is_saturated()) return Remedy::saturated;
     // A host without copies is about to return to its chains, which would be in vain.
     const bool is_out = !ring_.in_any_chain(fault.from) || !ring_.in_any_chain(fault.to);

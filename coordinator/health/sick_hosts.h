@@ -50,7 +50,7 @@ class SickHosts {
   [[nodiscard]] LinkBook& links() { return links_; }
   [[nodiscard]] const LinkBook& links() const { return links_; }
   void on_load(MemberId member, const protocol::NodeLoad& load, Micros now) {
-    excuses_.on_load(member, load, ring_.is_unsharded(), now);
+    excuses_.on_load(member, load, ring_.heads_home(member), now);
   }
   void on_key_move(uint64_t bytes) { excuses_.on_key_move(bytes); }
   // Call it when is_due(). Returns whether the exclusions have changed.

@@ -119,6 +119,23 @@ struct HitCurveReport {
 BOOST_DESCRIBE_STRUCT(HitCurveReport::Point, (), (memory_percent, memory_bytes, hit_ratio))
 BOOST_DESCRIBE_STRUCT(HitCurveReport, (), (state, text, points))
 
+// A kind of keys that is about to be spread, or that an operator could spread.
+struct KindReport {
+  std::string pattern;  // of its spread rule, without the mark
+  int64_t keys = 0, bytes = 0;
+};
+BOOST_DESCRIBE_STRUCT(KindReport, (), (pattern, keys, bytes))
+
+// What is at home, and what is spread [home-stays]. It is a part of the status. Bytes are those of one copy.
+struct HomeReport {
+  std::vector<std::string> nodes;  // its chain
+  int64_t bytes = 0, spread_bytes = 0;
+  int64_t spread_rules = 0;
+  std::vector<std::string> spread_kinds = {};  // their patterns; empty for HTTP [page-is-public]
+  bool has_outgrown = false;                   // keys are about to be spread [spread-again]
+};
+BOOST_DESCRIBE_STRUCT(HomeReport, (), (nodes, bytes, spread_bytes, spread_rules, spread_kinds, has_outgrown))
+
 // The status without the chains of the slots, for which there are the two forms below.
 struct StatusSummary {
   struct Coordinator {
@@ -138,6 +155,7 @@ struct StatusSummary {
     uint64_t protected_keys = 0, protected_bytes = 0;
     bool refuses_writes = false;
     uint64_t busy_us_per_s = 0;
+    uint64_t held_keys = 0;  // in all its slots
   };
   struct Latency {
     uint64_t count = 0, mean_us = 0, p99_us = 0;
@@ -271,14 +289,15 @@ struct StatusSummary {
   std::vector<Problem> problems;
   std::vector<Problem> warnings;  // risks that the operator may have accepted
   std::vector<Suggestion> suggestions;
-  bool sharding = true;      // false: all keys are in one slot [one-slot]
-  bool keys_moving = false;  // to the slots that new placement rules give them
-  bool shut_down = false;    // not in the JSON, so only the text of RING STATUS shows it
+  bool sharding = true;            // false: all keys are in one slot [one-slot]
+  bool keys_moving = false;        // to the slots that new placement rules give them
+  std::optional<HomeReport> home;  // absent if all keys are spread, and in earlier releases
+  bool shut_down = false;          // not in the JSON, so only the text of RING STATUS shows it
 };
 BOOST_DESCRIBE_STRUCT(StatusSummary::Coordinator, (),
                       (name, host, port, state, applied, last_heard_ms, voter, clock_ahead_ms, incarnation, ready))
 BOOST_DESCRIBE_STRUCT(StatusSummary::MemberLoad, (Figures),
-                      (keys, protected_keys, protected_bytes, refuses_writes, busy_us_per_s))
+                      (keys, protected_keys, protected_bytes, refuses_writes, busy_us_per_s, held_keys))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Latency, (), (count, mean_us, p99_us))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Member, (),
                       (id, name, incarnation, host, port, state, lease_ms, renewed, head_slots, slots, weight, placed,
@@ -303,12 +322,14 @@ BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
                        routers, slots, load, hot_slots, reshard, scaling, locks, users, settings, stop, last_loss,
                        log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions,
-                       keys_moving, sharding, upgrade, hit_curve))
+                       keys_moving, sharding, upgrade, hit_curve, home))
 
 // Whether some node writes an append-only log.
 [[nodiscard]] inline bool has_logs(const StatusSummary& status) {
   return std::ranges::any_of(status.members, [](const auto& member) { return member.log.has_value(); });
 }
+
+[[nodiscard]] inline bool has_home(const StatusSummary& status) { return status.home || !status.sharding; }
 
 // The reply to RING STATUS.
 struct StatusReport : StatusSummary {
@@ -340,6 +361,12 @@ struct PlanReport {
   };
   struct Spreading {
     int64_t keys = 0, takes_ms = 0;
+    bool is_counting = false;  // the kinds are not known yet, so the plan assumes that all keys can be spread
+    // Why all keys are spread: "cluster_clients", "pure_cache" or "earlier_release". Otherwise only `kinds` are.
+    std::optional<std::string> all_keys = {};
+    std::vector<KindReport> kinds = {}, suggested = {};
+    std::optional<int64_t> home_bytes = {};  // that stay; earlier releases spread all keys, and do not have it
+    bool stays_too_large = false;
   };
   int64_t moves = 0;                                        // copies of slots to make
   int64_t slots = 0, heads = 0;                             // slots whose chain changes, and whose head changes
@@ -349,15 +376,18 @@ struct PlanReport {
   std::vector<Member> members;
   int64_t data_bytes = 0, evicted_bytes = 0;  // each key counts once
   std::optional<std::string> refusal = {};    // why the change does not fit
-  std::optional<Spreading> spreading = {};    // the change switches sharding on [growth-spreads]
+  std::optional<Spreading> spreading = {};  // the change lets a cluster with a home outgrow one chain [growth-spreads]
+  std::optional<int64_t> capacity_percent = {};  // how much data like today's fits afterwards, compared with now
+  std::optional<bool> is_unstarted = {};         // true: the new node is taken to be like the others
 };
-BOOST_DESCRIBE_STRUCT(PlanReport::Spreading, (), (keys, takes_ms))
+BOOST_DESCRIBE_STRUCT(PlanReport::Spreading, (),
+                      (keys, takes_ms, is_counting, all_keys, kinds, suggested, home_bytes, stays_too_large))
 BOOST_DESCRIBE_STRUCT(PlanReport::Member, (),
                       (name, weight, slots_before, slots_after, heads_before, heads_after, receives, gives,
                        memory_before, memory_after, memory_max, evicted_bytes))
 BOOST_DESCRIBE_STRUCT(PlanReport, (),
                       (moves, slots, heads, least, copies_before, copies_after, copies_held_before, copies_held_after,
-                       members, data_bytes, evicted_bytes, refusal, spreading))
+                       members, data_bytes, evicted_bytes, refusal, spreading, capacity_percent, is_unstarted))
 
 // The reply to RING LOST.
 struct LostReport {

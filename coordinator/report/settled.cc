@@ -27,6 +27,8 @@ std::string why_unsettled(const StatusSummary& status) {
   if (status.scaling && !status.scaling->unsettled.empty()) return printable(status.scaling->unsettled);
   if (status.reshard.state == ReshardState::paused) return kReshardingIsPaused;
   if (!status.reshard.idle()) return printable(reshard_text(status.reshard));
+  if (status.home && status.home->has_outgrown)
+    return "the home has outgrown its share, so keys are about to be spread";
   if (status.slots.served < kSlotCount) return concat(status.slots.served, " of ", kSlotCount, " slots are served");
   return {};
 }

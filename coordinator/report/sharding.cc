@@ -5,6 +5,7 @@
 #include "base/ids.h"
 #include "base/quantity.h"
 #include "base/text.h"
+#include "base/utf8.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -48,12 +49,30 @@ Micros switch_duration(const SwitchedData& data) {
 }
 
 std::string switch_text(bool to_sharding, int64_t keys, Micros duration) {
-  return concat(
-      quantity_text(keys, "key"), to_sharding ? " will be spread over the slots" : " will move into one slot",
-      ", which takes about ", duration_text(duration), ". The cluster serves meanwhile.\n",
-      to_sharding ? "Afterwards MULTI, MSET and scripts cost several times more if their keys are in several slots,\n"
-                    "and MGET and DEL are atomic only within a slot. See docs/operations/resharding.md.\n"
-                  : "Afterwards MULTI, MSET and scripts need no two-phase commit, but one node executes all writes.\n");
+  return concat(quantity_text(keys, "key"), to_sharding ? " will be spread" : " will move home", ", which takes about ",
+                duration_text(duration), ". The cluster serves meanwhile.\n",
+                to_sharding ? costs_of_spreading()
+                            : "At home, MULTI, MSET and scripts need no two-phase commit, but one node executes all "
+                              "writes.\n");
+}
+
+std::string_view costs_of_spreading() {
+  return "A MULTI, MSET, DEL or script on several spread keys takes several times as long, and so does a flush.\n"
+         "An MGET of spread keys asks several nodes. All of these stay atomic.\n"
+         "A pipeline keeps its order for each spread key, but not between them. See docs/operations/growing.md.\n";
+}
+
+std::string home_text(const HomeReport& home) {
+  std::string text =
+      concat("home: ", bytes_text(home.bytes), " with ", quantity_text(home.nodes.size(), "copy", "copies"),
+             home.nodes.empty() ? "" : " at ", printable(join_with(", ", home.nodes)), "\nspread: ");
+  if (home.spread_rules == 0) text += "nothing";
+  if (home.spread_rules > 0) {
+    append_text(text, bytes_text(home.spread_bytes), " in ",
+                quantity_text(home.spread_rules, "kind of keys", "kinds of keys"),
+                home.spread_kinds.empty() ? "" : ": ", printable(join_with(", ", home.spread_kinds)));
+  }
+  return concat(text, home.has_outgrown ? "; the home has outgrown its share, so keys are about to be spread\n" : "\n");
 }
 
 }  // namespace chainring::coordinator

@@ -1,4 +1,4 @@
-// What the leader and the operator's commands say about switching sharding on or off [one-slot].
+// What the leader and the operator's commands say about the home, and about switching sharding on or off [home-stays].
 // Thread-safety: pure functions.
 #pragma once
 
@@ -24,5 +24,9 @@ struct SwitchedData {
 [[nodiscard]] Micros switch_duration(const SwitchedData& data);
 // Whole lines that say what a switch does, and what it costs afterwards.
 [[nodiscard]] std::string switch_text(bool to_sharding, int64_t keys, Micros duration);
+// Whole lines that say what requests on spread keys cost.
+[[nodiscard]] std::string_view costs_of_spreading();
+// Whole lines that say what is at home, and what is spread.
+[[nodiscard]] std::string home_text(const HomeReport& home);
 
 }  // namespace chainring::coordinator

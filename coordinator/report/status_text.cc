@@ -12,6 +12,7 @@
 #include "coordinator/report/findings.h"
 #include "coordinator/report/log_text.h"
 #include "coordinator/report/progress.h"
+#include "coordinator/report/sharding.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -53,7 +54,7 @@ std::string kept_bytes_text(const Figures& load) {
 // A restarted node heads no slot until it has loaded its keys. A 0 would look like a loss of data in that time.
 std::string member_keys_text(const StatusReport::Member& member, const StatusReport& report) {
   const bool may_be_loading = member.head_slots == 0 && report.slots.served < report.slots.assigned;
-  return member.load && !may_be_loading ? concat(member.load->keys) : "-";
+  return member.load && !may_be_loading ? concat(std::max(member.load->held_keys, member.load->keys)) : "-";
 }
 
 std::string cache_text(const Figures& load) {
@@ -159,7 +160,7 @@ std::string workers_text(const StatusReport& report) {
     node.slots += member.slots;
     if (member.lease_ms > 0) node.running.insert(member.name);
     if (!member.load) continue;
-    node.keys += member.load->keys;
+    node.keys += std::max(member.load->held_keys, member.load->keys);
     node.load.memory_bytes += member.load->memory_bytes;
     node.load.memory_max += member.load->memory_max;
   }
@@ -204,6 +205,7 @@ std::string slots_text(const StatusReport& report) {
         out, "sharding: no; all keys are in one slot",
         has_head ? concat(", and ", printable(report.ranges.front().chain.front()), " executes the writes") : "", '\n');
   }
+  if (report.home) append_text(out, home_text(*report.home));
   if (const int64_t standing = report.slots.standing - (report.log_wait ? report.log_wait->slots : 0); standing > 0) {
     append_text(out, "STANDING: no node is available for ", quantity_text(standing, "slot"),
                 ". Service resumes when one of their nodes returns with its data.\n");

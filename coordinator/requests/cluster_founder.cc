@@ -74,8 +74,8 @@ FoundEntry ClusterFounder::founding_entry() const {
 std::vector<std::string> ClusterFounder::founding_rules() const {
   auto rules = protocol::parse_placement_rules(env_.settings.text(Setting::placement_rules));
   ASSERT(rules.ok(), "tick() has checked the setting");
-  const bool is_listed = std::erase(*rules, protocol::kUnshardedRule) > 0;
-  if (is_listed || !env_.settings.flag(Setting::sharding)) rules->emplace_back(protocol::kUnshardedRule);
+  const bool is_listed = std::erase(*rules, protocol::kHomeRule) > 0;
+  if (is_listed || !env_.settings.flag(Setting::sharding)) rules->emplace_back(protocol::kHomeRule);
   return *rules;
 }
 

@@ -24,6 +24,15 @@ bool sensible(const protocol::Heartbeat& heartbeat) {
          heartbeat.weight <= kNodeWeightMax;
 }
 
+// [clients-near-home]. A router that has no node on its host is as far from the home as from any other slot.
+bool is_beside_home(const RingState& ring, std::string_view host) {
+  if (!ring.has_home() || ring.ranges().empty()) return false;
+  return std::ranges::any_of(ring.range_of(protocol::kHomeSlot).chain, [&](MemberId id) {
+    const protocol::TableMember& member = ring.member(id)->listed;
+    return member.host == host || member.failure_host == host;
+  });
+}
+
 }  // namespace
 
 void Grants::on_heartbeat(ConnId conn, Peer& peer, const protocol::Frame& frame) {
@@ -99,7 +108,9 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame)
     readiness = readiness_.judge_router(conn, *subscribe, env_.now.mono);
     if (!peer.tables.wanted()) new_routers_.push_back(conn);
     peers_.on_table_version(conn, peer, subscribe->version);
-    routers_.on_report(conn, {peer.host, peer.port, subscribe->sentinel_port}, subscribe->serves, env_.now.mono);
+    protocol::ListedRouter listed{peer.host, peer.port, subscribe->sentinel_port};
+    listed.is_preferred = subscribe->overload.seconds == 0 && is_beside_home(ring_, peer.host);
+    routers_.on_report(conn, listed, subscribe->serves, env_.now.mono);
     routers_.on_assignments(subscribe->assignments, env_.now.mono);
   }
   leader_.on_router_report(*subscribe);
@@ -227,7 +238,8 @@ void Grants::send_grant(ConnId conn, MemberId member, Micros sent_at, const prot
       conn, FrameType::grant,
       protocol::Grant{member, sent_at, leases_.lease_us(), time, ring_.generation(),
                       leader_.start_planner().wants_logs(), readiness, leader_.log_book().makes_room_first(member),
-                      with_backups ? std::optional(peers_.backups()) : std::nullopt});
+                      with_backups ? std::optional(peers_.backups()) : std::nullopt,
+                      leader_.mover().spreader().census_wanted_of(ring_, member)});
 }
 
 void Grants::register_member(ConnId conn, const protocol::Heartbeat& heartbeat) {

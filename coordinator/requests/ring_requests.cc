@@ -7,7 +7,7 @@
 #include "coordinator/requests/lost_slots.h"
 #include "coordinator/requests/rules_command.h"
 #include "coordinator/ring/spreading.h"
-#include "coordinator/status/reshard_plan.h"
+#include "protocol/command/version_gate.h"
 #include "protocol/error_kind.h"
 #include "protocol/rules_change.h"
 #include "protocol/usage/usage_replies.h"
@@ -95,6 +95,12 @@ bool are_all_linked(const RingState& ring, const Peers& peers) {
   });
 }
 
+// The plan for a node that has not registered repeats its name.
+bool is_showable_name(std::string_view name) {
+  constexpr size_t kPlannedNameBytesMax = 128;
+  return name.size() <= kPlannedNameBytesMax && is_utf8(name) && !has_control_characters(name);
+}
+
 std::string joined(std::span<const std::string_view> args) {
   std::string text;
   for (const std::string_view arg : args) append_text(text, " ", arg);
@@ -136,9 +142,10 @@ void RingRequests::run(const LeaderRequest& request, Millis lock_time) {
     case CommandId::ring_plan: {
       std::optional<ReshardEntry> change = args.size() == 1 ? ReshardEntry() : parse_ring_request(args.subspan(1));
       if (!change) return replies_.error(request.origin, protocol::errors::kSyntax);
+      if (!is_showable_name(change->name)) return replies_.error(request.origin, "ERR no node can have this name");
       change = resolved(*change);
       const Result<std::string> plan =
-          plan_json(ring_, args.size() == 1 ? nullptr : &*change, leader_.mover().targets());
+          plan_json(ring_, args.size() == 1 ? nullptr : &*change, leader_.mover().targets(), spreading_forecast());
       if (plan.ok()) writer.bulk(*plan);
       if (!plan.ok()) writer.error(concat("ERR ", plan.status().message()));
       break;
@@ -179,6 +186,26 @@ ReshardEntry RingRequests::resolved(const ReshardEntry& change) const {
   return for_gone_node(for_workers(change, ring_.members(), reporter_.workers_of(change.name)), ring_.members());
 }
 
+SpreadingForecast RingRequests::spreading_forecast() const {
+  return [this](const RingState& after, const TargetPlanner& targets) {
+    return leader_.forecast_spreading(after, targets);
+  };
+}
+
+// The kinds that would not fit the home stay spread. Returns false until they are counted.
+bool RingRequests::choose_spread_kinds(RulesEntry& homecoming) const {
+  const TargetPlanner& targets = leader_.mover().targets();
+  if (ring_.rules_change().since != 0) {  // the request may be a repetition
+    homecoming.spread = protocol::spread_kinds(ring_.rules_change().next);
+    return true;
+  }
+  if (ring_.ranges().empty() || !home_share(ring_, targets.workers()) || !spreads_by_itself(ring_, targets.memory()))
+    return true;
+  const Spreading needed = ring_.has_home() ? Spreading() : leader_.forecast_spreading(ring_, targets);
+  homecoming.spread = needed.entry(ring_).spread;
+  return !needed.lacks_figures;
+}
+
 // The count and the members' memory are not replicated, so the leader checks them before it proposes. A retry still
 // gets its first answer.
 void RingRequests::reshard(const LeaderRequest& request, ReshardEntry change) {
@@ -186,7 +213,7 @@ void RingRequests::reshard(const LeaderRequest& request, ReshardEntry change) {
     change.verb = ReshardVerb::remove_former;
   const bool is_retry = state_.answered_before(request.tag).has_value();
   Status allowed = is_retry ? Status() : leader_.scaler().check(ring_, change);
-  if (!is_retry && allowed.ok()) allowed = check_fit(ring_, change, leader_.mover().targets());
+  if (!is_retry && allowed.ok()) allowed = check_fit(ring_, change, leader_.mover().targets(), spreading_forecast());
   if (!allowed.ok()) return replies_.error(request.origin, concat("ERR ", allowed.message()));
   propose(request.origin, change);
 }
@@ -306,11 +333,15 @@ void RingRequests::run_rules(const LeaderRequest& request, std::span<const std::
                           concat("ERR the rule '", printable(entry->pattern), "' contains control characters"));
   }
   if (of_locks) entry->pattern.insert(entry->pattern.begin(), protocol::kLockRuleMark);
-  if (entry->verb == RulesVerb::add && entry->pattern == protocol::kUnshardedRule &&
+  if (entry->verb == RulesVerb::add && entry->pattern == protocol::kHomeRule &&
       outgrows_one_chain(ring_, leader_.mover().targets().workers())) {
     return replies_.error(request.origin,
                           "ERR the ring is growing, which needs sharding; see chainring reshard status");
   }
+  if (protocol::is_spread_rule(entry->pattern) && env_.version().current() < kGrowthVersion)
+    return replies_.error(request.origin, protocol::needs_finished_upgrade(protocol::kSpreadRuleMark));
+  if (entry->verb == RulesVerb::add && entry->pattern == protocol::kHomeRule && !choose_spread_kinds(*entry))
+    return replies_.error(request.origin, "TRYAGAIN the kinds of keys are being counted; send the command again");
   if (Status refused = ring_.check(*entry); !refused.ok()) {
     return replies_.error(request.origin, concat("ERR ", refused.message()));
   }

@@ -7,6 +7,7 @@
 
 #include "coordinator/requests/replies.h"
 #include "coordinator/status/reporter.h"
+#include "coordinator/status/reshard_plan.h"
 
 namespace chainring::coordinator {
 
@@ -64,6 +65,8 @@ class RingRequests {
   };
 
   [[nodiscard]] ReshardEntry resolved(const ReshardEntry& change) const;
+  [[nodiscard]] SpreadingForecast spreading_forecast() const;
+  [[nodiscard]] bool choose_spread_kinds(RulesEntry& homecoming) const;
   void reshard(const LeaderRequest& request, ReshardEntry change);
   void shut_down(const Origin& origin, std::span<const std::string_view> args);
   void answer_stoppers(bool tells);

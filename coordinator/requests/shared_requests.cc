@@ -7,6 +7,7 @@
 #include "base/settings/eviction_scope.h"
 #include "base/text.h"
 #include "engine/script/names_publish.h"
+#include "protocol/command/version_gate.h"
 #include "session/users/user_changes.h"
 
 namespace chainring::coordinator {
@@ -46,6 +47,17 @@ Result<SharedEntry> refuse_sync_per_write(Result<SharedEntry> entry, const State
                                                      : after("appendonly") == "yes";
   if (!logs) return entry;
   return Status(ErrorCode::invalid_argument, concat("ERR CONFIG SET failed - ", kNoSyncPerWrite));
+}
+
+// The routers of the previous release would not take these names [new-behaviour-waits].
+Result<SharedEntry> refuse_new_split_commands(Result<SharedEntry> entry, WireVersion version) {
+  if (!entry.ok() || version >= kGrowthVersion) return entry;
+  const auto split = std::ranges::find(entry->settings, "split-commands", &protocol::SharedSetting::name);
+  for (const std::string_view name : {"exec", "flushall", "flushdb", "swapdb"}) {
+    if (split != entry->settings.end() && split->value.find(name) != std::string::npos)
+      return Status(ErrorCode::invalid_argument, protocol::needs_finished_upgrade(concat("split-commands ", name)));
+  }
+  return entry;
 }
 
 // A router sends RING EXPORT 0 SCRIPTS for a backup [backup-has-config]. With a name as in Scripts::Known, it asks
@@ -153,8 +165,10 @@ void SharedRequests::run(LeaderRequest request) {
     const uint64_t bound = ((state_.locks().token_generation() + 1) << kTokenGenerationShift) - 1;
     return replies_.done(request.origin, concat(':', bound, "\r\n"));
   }
-  if (request.spec->has(protocol::kSetsForAll))
-    return propose(refuse_sync_per_write(plan_settings(request.command(), locks_.time()), state_));
+  if (request.spec->has(protocol::kSetsForAll)) {
+    Result<SharedEntry> entry = refuse_sync_per_write(plan_settings(request.command(), locks_.time()), state_);
+    return propose(refuse_new_split_commands(std::move(entry), env_.version().current()));
+  }
   propose(plan_scripts(request.command(), state_.scripts().catalogue()));
 }
 

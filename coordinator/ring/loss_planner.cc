@@ -24,7 +24,8 @@ bool restarts_empty(Prospect prospect, bool empty_on_loss, bool all_restarted) {
   return prospect == Prospect::none && all_restarted;
 }
 
-LossPlanner::Plan LossPlanner::plan(Micros now) {
+LossPlanner::Plan LossPlanner::plan(Micros now, bool is_pure_cache) {
+  is_cache_ = is_pure_cache && options_.empties_pure_cache;
   const auto serves = [&](MemberId id) { return !ring_.member(id)->gone() && !leases_.lapsed(id, now); };
   RangeList unserved;
   for (const protocol::TableRange& range : ring_.ranges()) {
@@ -34,7 +35,7 @@ LossPlanner::Plan LossPlanner::plan(Micros now) {
   // What is loaded is served first, so the slots that remain have no complete copy at a running node.
   if (unserved.empty() || starts_.holds_moves()) return {};
   if (ring_.stopped()) {
-    if (!options_.empty_on_loss || longest_service(now) < options_.patience) return {};
+    if (!empties() || longest_service(now) < options_.patience) return {};
     return {.end_of_stop = StopLapsedEntry{}};
   }
   if (std::vector<MemberId> gone = members_to_give_up(unserved, now); !gone.empty())
@@ -70,10 +71,12 @@ void LossPlanner::count_absences(const RangeList& unserved, Micros now) {
   const std::map<MemberId, Absence> before = std::exchange(absences_, {});
   next_check_ = kNever;
   if (unserved.empty()) return;
-  if (options_.empty_on_loss) next_check_ = now + kAbsenceStep / 2;
+  if (empties()) next_check_ = now + (is_cache_ ? std::min(kAbsenceStep, leases_.length()) / 8 : kAbsenceStep / 2);
   for (const protocol::TableRange* const range : unserved) {
-    for (const MemberId id : basis(*range))
+    for (const MemberId id : basis(*range)) {
       absences_[id].lasts |= prospect_at(*ring_.member(id), *range, now) == Prospect::awaited;
+      absences_[id].is_planned |= ring_.member(id)->draining || ring_.stop().seal_of(*range) != nullptr;
+    }
   }
   const Micros service = longest_service(now);
   for (auto& [id, absence] : absences_) {
@@ -85,7 +88,8 @@ void LossPlanner::count_absences(const RangeList& unserved, Micros now) {
 
 bool LossPlanner::is_overdue(MemberId id) const {
   const Absence& absence = absences_.at(id);
-  return options_.empty_on_loss && absence.lasts && absence.length >= options_.patience;
+  const Micros patience = is_cache_ && !absence.is_planned ? leases_.length() : options_.patience;
+  return empties() && absence.lasts && absence.length >= patience;
 }
 
 // What the memory and the directory of one member of the chain offer.
@@ -141,7 +145,7 @@ Slots LossPlanner::lost_slots(const RangeList& unserved, Micros now) const {
   const MemberId restarted = ring_.last_restarted();
   for (const protocol::TableRange* const range : unserved) {
     const bool all_restarted = std::ranges::all_of(basis(*range), [&](MemberId id) { return id <= restarted; });
-    if (!restarts_empty(std::max(elsewhere, prospect_of(*range, now)), options_.empty_on_loss, all_restarted)) continue;
+    if (!restarts_empty(std::max(elsewhere, prospect_of(*range, now)), empties(), all_restarted)) continue;
     const Slots slots = slots_between(range->first, range->last);
     lost |= ring_.stop().append_logs.any_of(range->chain) ? slots & without_log : slots;
   }

@@ -28,7 +28,8 @@ class LossPlanner {
  public:
   struct Options {
     bool empty_on_loss = false;
-    Micros patience = 0;  // for how long a node is awaited with `empty_on_loss`
+    Micros patience = 0;              // for how long a node is awaited with `empty_on_loss`
+    bool empties_pure_cache = false;  // a pure cache has `empty_on_loss`, and awaits a failed node for a lease
   };
   // At most one part is set.
   struct Plan {
@@ -43,7 +44,7 @@ class LossPlanner {
       : ring_(ring), leases_(leases), starts_(starts), kept_(kept), options_(options) {}
 
   // REQUIRES: the Planner and the StartPlanner have just planned, and have nothing to propose.
-  [[nodiscard]] Plan plan(Micros now);
+  [[nodiscard]] Plan plan(Micros now, bool is_pure_cache = false);
   [[nodiscard]] Micros next_check() const { return next_check_; }
   // Whether some slots had no running member at the last plan().
   [[nodiscard]] bool has_unserved_slots() const { return !absences_.empty(); }
@@ -53,8 +54,10 @@ class LossPlanner {
   struct Absence {
     Micros length = 0;  // the sum of the times for which the member was awaited
     bool lasts = false;
+    bool is_planned = false;  // it was stopped gracefully, so it is likely to return with its keys
   };
 
+  [[nodiscard]] bool empties() const { return options_.empty_on_loss || is_cache_; }
   [[nodiscard]] Micros longest_service(Micros now) const;
   void count_absences(const RangeList& unserved, Micros now);
   [[nodiscard]] bool is_overdue(MemberId id) const;
@@ -70,6 +73,7 @@ class LossPlanner {
   const KeptBook& kept_;
   const Options options_;
   std::map<MemberId, Absence> absences_;  // of the members of the chains that nobody serves
+  bool is_cache_ = false;                 // [pure-cache]
   Micros counted_at_ = 0;
   Micros next_check_ = kNever;
 };

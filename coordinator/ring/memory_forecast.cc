@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "protocol/placement_rules.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {
@@ -21,6 +22,7 @@ struct KeyBytes {
     evictable += more.evictable;
     kept += more.kept;
   }
+  [[nodiscard]] KeyBytes times(double factor) const { return {all * factor, evictable * factor, kept * factor}; }
   // Removes as much of the slot as there is, and returns that.
   KeyBytes take(const protocol::SlotBytes& slot) {
     const KeyBytes part{std::min(all, static_cast<double>(slot.all)),
@@ -206,7 +208,8 @@ MemberMemory memory_of(const protocol::NodeLoad& load) {
           stored.kept_max,
           std::move(stored.largest),
           stored.has_kept_copies,
-          load.keys};
+          load.keys,
+          load.traits};
 }
 
 std::vector<double> bytes_by_slot(const Ranges& ranges, const MemoryByMember& memory) {
@@ -226,18 +229,18 @@ MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedR
 }
 
 MemoryForecast forecast_spread_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
-                                      const MemoryByMember& memory) {
-  MemberMemory whole;  // the fullest member has all keys
-  for (const auto& [id, figures] : memory) {
-    if (figures.stored > whole.stored) whole = figures;
+                                      const MemoryByMember& memory, double fraction) {
+  const LargeSlotSizes large = large_slot_sizes(ranges, memory);
+  MemoryAccounts accounts = open_accounts(ranges, memory, large);
+  if (large.contains(protocol::kHomeSlot)) {
+    const KeyBytes home = large_size_at(accounts, holders_of_slot(ranges, protocol::kHomeSlot), protocol::kHomeSlot);
+    for (auto& [id, account] : accounts) {
+      account.ordinary.add(home.times(fraction * account.slots / kSlotCount));
+      const auto own = account.large.find(protocol::kHomeSlot);
+      if (own != account.large.end()) own->second = own->second.times(1 - fraction);
+    }
   }
-  MemoryAccounts accounts = open_accounts(ranges, memory, {});
-  for (auto& [id, account] : accounts) {
-    const double share = static_cast<double>(account.slots) / kSlotCount;
-    account.ordinary = {share * static_cast<double>(whole.stored), share * static_cast<double>(whole.evictable),
-                        share * static_cast<double>(whole.kept)};
-  }
-  return settle_accounts(ranges, target, {}, accounts);
+  return settle_accounts(ranges, target, large, accounts);
 }
 
 }  // namespace chainring::coordinator

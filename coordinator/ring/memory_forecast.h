@@ -26,6 +26,7 @@ struct MemberMemory {
   std::vector<protocol::SlotBytes> largest = {};
   bool has_kept_copies = false;
   uint64_t headed_keys = 0;
+  uint8_t traits = 0;  // of protocol::NodeTrait
 };
 // A member without an entry counts as having no limit, and says nothing about the size of its slots.
 using MemoryByMember = std::map<MemberId, MemberMemory>;
@@ -63,8 +64,8 @@ struct MemoryForecast {
 [[nodiscard]] MemoryForecast forecast_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
                                              const MemoryByMember& memory);
 
-// The same for keys that share one slot now, and are spread over all slots first [growth-spreads].
+// The same if this fraction of the home is spread over all slots first [growth-spreads].
 [[nodiscard]] MemoryForecast forecast_spread_memory(const Ranges& ranges, const std::vector<IntendedRun>& target,
-                                                    const MemoryByMember& memory);
+                                                    const MemoryByMember& memory, double fraction);
 
 }  // namespace chainring::coordinator

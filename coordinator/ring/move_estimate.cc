@@ -27,7 +27,7 @@ std::string why_move_exceeds(std::string_view node, const protocol::MoveReport& 
 
 protocol::MoveEstimate estimate_move(const RingState& ring,
                                      const std::map<MemberId, protocol::RulesChecked>& statements) {
-  const bool switches_sharding = ring.is_unsharded() != protocol::has_unsharded_rule(ring.rules_change().next);
+  const bool switches_sharding = ring.has_home() || protocol::has_home_rule(ring.rules_change().next);
   protocol::MoveEstimate estimate;
   std::map<Slot, uint64_t> slots;
   std::map<MemberId, int64_t> gains;

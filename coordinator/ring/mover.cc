@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "coordinator/ring/next_chain.h"
 #include "coordinator/ring/range_merger.h"
-#include "coordinator/ring/spreading.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {
@@ -156,13 +155,13 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
   if (plan.target) return plan;
   plan.intention = withdrawal(ring, leases, now);
   plan.withdraws = plan.intention.has_value();
+  if (!plan.intention) plan.spreading = spreader_.plan(ring, targets_, now);
+  check_at(spreader_.next_check());
   const Work work = collect_work(ring, leases, now);
   single_copies_since_ = work.has_single_copies ? std::min(single_copies_since_, now) : kNever;
   update_progress(ring, work);
   // The keys of slots that move could not be looked through for new placement rules.
-  if (plan.intention || ring.reshard().paused() || ring.holds_keys_back()) return plan;
-  plan.spreading = spreading(ring, work, now);
-  if (plan.spreading) return plan;
+  if (plan.intention || plan.spreading || ring.reshard().paused() || ring.holds_keys_back()) return plan;
 
   if (!work.to_revise.empty()) {
     plan.goals = goals_entry(ring, work.to_revise, now);
@@ -207,24 +206,6 @@ Mover::Plan Mover::plan(const RingState& ring, const LeaseBook& leases, Micros n
 GoalsEntry Mover::goals_entry(const RingState& ring, std::vector<IntendedRun> runs, Micros now) {
   if (has_joining_member(ring, runs)) retry_at_ = std::max(retry_at_, std::max(now, routers_follow_at_) + kPatience);
   return {std::move(runs), ring.ranges_version()};
-}
-
-void Mover::on_key_move_decided(std::string refusal, Micros now) {
-  spreading_refusal_ = std::move(refusal);
-  spread_at_ = now + kSpreadAgainAfter;
-}
-
-// [growth-spreads]
-std::optional<RulesEntry> Mover::spreading(const RingState& ring, const Work& work, Micros now) {
-  if (ring.rules_change().since != 0) return std::nullopt;
-  if (!work.awaits_spreading) {
-    spreading_refusal_.clear();
-    return std::nullopt;
-  }
-  if (spreading_refusal_.empty() || now >= spread_at_)
-    return RulesEntry{RulesVerb::remove, std::string(protocol::kUnshardedRule), protocol::RulesPhase::prepare};
-  check_at(spread_at_);
-  return std::nullopt;
 }
 
 // The entry is not marked as planned, because a rollback would lead to the same chains [small-map].
@@ -315,7 +296,7 @@ Mover::Work Mover::collect_work(const RingState& ring, const LeaseBook& leases, 
   work.rescues = std::any_of(ring.ranges().begin(), ring.ranges().end(),
                              [&](const protocol::TableRange& range) { return needs_rescue(ring, range); });
   work.own_left = allowances(ring);
-  work.awaits_spreading = awaits_spreading(ring, targets_.workers());
+  work.awaits_spreading = spreader_.holds_slots(ring, targets_.workers());
   for (const protocol::TableRange& range : ring.ranges()) work.learning_ranges += range.goal.empty() ? 0 : 1;
   for_each_part(ring.ranges(), ring.target(),
                 [&](Slot first, Slot last, const protocol::TableRange& range, const IntendedRun& run) {
@@ -347,7 +328,7 @@ void Mover::collect_part(const RingState& ring, const LeaseBook& leases, Micros 
                 : workers->second > 1);
   };
   const bool two_are_enough =
-      work.awaits_spreading && spreading_refusal_.empty() && std::ranges::any_of(target.chain, is_new_worker);
+      work.awaits_spreading && spreader_.refusal().empty() && std::ranges::any_of(target.chain, is_new_worker);
   const ptrdiff_t enough = std::min<ptrdiff_t>(std::ssize(target.chain), two_are_enough ? 2 : PTRDIFF_MAX);
   if (work.awaits_spreading && std::ranges::count_if(range.chain, is_available) >= enough)
     return classify(ring, leases, now, target.first, target.last, range, range.chain, work);
@@ -581,8 +562,7 @@ void Mover::update_progress(const RingState& ring, const Work& work) {
   if (ring.slots_left() == 0 || moving) return;
   if (work.awaits_spreading) {
     progress_.awaits_spreading = true;
-    progress_.spreading_refusal = spreading_refusal_;
-    progress_.trouble = "waiting for the keys to be spread over the slots";
+    progress_.trouble = "waiting for the keys to be spread";
   }
   for (const std::string& who : work.awaited) {
     append_text(progress_.trouble, progress_.trouble.empty() ? "waiting for " : ", ", who);

@@ -15,6 +15,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "coordinator/health/lease.h"
+#include "coordinator/ring/spreading.h"
 #include "coordinator/ring/target_planner.h"
 #include "coordinator/state/entries/ring_entries.h"
 #include "coordinator/state/ring_state.h"
@@ -41,9 +42,6 @@ class Mover {
   static constexpr Micros kForecastEvery = kMicrosPerSecond;         // while slots wait for memory
   static constexpr Micros kRollbackPatience = 5 * kMicrosPerSecond;  // how long a cancelled change waits for memory
 
-  // After a refusal to spread the keys. Each attempt makes their head count them.
-  static constexpr Micros kSpreadAgainAfter = 15 * kMicrosPerSecond;
-
   struct Plan {
     std::optional<TargetEntry> target;
     std::optional<GoalsEntry> goals;
@@ -58,7 +56,6 @@ class Mover {
     std::string trouble;                        // why nothing moves; empty: slots move, or need not
     std::map<MemberId, uint32_t> without_room;  // how many slots wait for room at each member
     bool awaits_spreading = false;              // nothing moves until the keys are spread over the slots
-    std::string spreading_refusal;              // why the last attempt at that was refused
   };
   // What learners have copied since this leader's first report from them. Only grows.
   struct Copied {
@@ -81,8 +78,9 @@ class Mover {
   bool on_reload_report(MemberId member, bool reloads);
   // The same heartbeat has its memory and its number of workers. Returns whether a plan is due.
   bool on_load(MemberId member, const protocol::NodeLoad& load) { return targets_.on_load(member, load); }
-  // The leader has decided whether a move of keys may begin. `refusal` is empty if it may.
-  void on_key_move_decided(std::string refusal, Micros now);
+  // No planned barrier begins before then [flush-holds-moves].
+  void hold_barriers(Micros until) { retry_at_ = std::max(retry_at_, until); }
+  void follow_version(WireVersion version) { targets_.set_weighs_home(version >= kGrowthVersion); }
   // The next proposal: at most one entry. REQUIRES: everything proposed from earlier plans has been applied or
   // lost.
   [[nodiscard]] Plan plan(const RingState& ring, const LeaseBook& leases, Micros now);
@@ -91,6 +89,8 @@ class Mover {
   [[nodiscard]] const Progress& progress() const { return progress_; }
   [[nodiscard]] Copied copied() const;
   [[nodiscard]] const TargetPlanner& targets() const { return targets_; }
+  [[nodiscard]] Spreader& spreader() { return spreader_; }
+  [[nodiscard]] const Spreader& spreader() const { return spreader_; }
 
  private:
   // Slots by the next step that they need.
@@ -123,7 +123,6 @@ class Mover {
   };
 
   [[nodiscard]] bool is_rollback_stuck(const RingState& ring, const LeaseBook& leases, const Work& work, Micros now);
-  [[nodiscard]] std::optional<RulesEntry> spreading(const RingState& ring, const Work& work, Micros now);
   [[nodiscard]] GoalsEntry goals_entry(const RingState& ring, std::vector<IntendedRun> runs, Micros now);
   [[nodiscard]] SlotsByMember allowances(const RingState& ring) const;
   [[nodiscard]] std::optional<IntentionEntry> withdrawal(const RingState& ring, const LeaseBook& leases, Micros now);
@@ -155,6 +154,7 @@ class Mover {
   void check_at(Micros when) { next_check_ = std::min(next_check_, when); }
 
   TargetPlanner targets_;
+  Spreader spreader_;
   std::map<MemberId, Learner> learners_;
   MemberId newest_at_begin_ = kNoMember;  // members up to this id may have copied slots under an earlier leader
   std::map<MemberId, protocol::CopyRoom> short_of_room_;  // members that have not room for every copy
@@ -166,8 +166,6 @@ class Mover {
   Micros patience_ = kPatience;
   Micros retry_at_ = 0;  // no planned barrier begins earlier
   Micros routers_follow_at_ = 0;
-  Micros spread_at_ = 0;
-  std::string spreading_refusal_;
   Micros ready_since_ = kNever;
   Micros single_copies_since_ = kNever;
   Micros stalled_since_ = kNever;  // of a rollback

@@ -85,6 +85,19 @@ void RingLeader::on_statement(const Peer& peer, const protocol::Frame& frame) {
   }
 }
 
+void RingLeader::on_load_report(MemberId member, const protocol::NodeLoad& load) {
+  plan_due_ |= mover_.on_load(member, load);
+  plan_due_ |= load.census && mover_.spreader().on_census(*load.census, env_.now.mono);
+  if (load.has(protocol::kAwaitsStillRing))
+    mover_.hold_barriers(env_.now.mono + 2 * env_.micros(Setting::heartbeat_ms));
+}
+
+Spreading RingLeader::forecast_spreading(const RingState& ring, const TargetPlanner& targets) {
+  Spreading spreading = mover_.spreader().forecast(ring, targets, env_.now.mono);
+  if (spreading.lacks_figures) mover_.spreader().want_census(env_.now.mono);
+  return spreading;
+}
+
 bool RingLeader::note_logs(const protocol::Heartbeat& newcomer) {
   const std::optional<CopyNotes> notes = copies_to_note(ring_, newcomer.name, newcomer.disk);
   const auto propose = [&](const auto& entry) { return group_.propose(entry).has_value(); };
@@ -101,6 +114,7 @@ void RingLeader::note_log_reports() {
 }
 
 void RingLeader::advance(Millis lock_time) {
+  mover_.follow_version(env_.version().current());
   replicate_lease_length();
   note_log_reports();
   check_lapses();
@@ -185,7 +199,7 @@ void RingLeader::check_rules_change() {
   rules_due_ = true;  // an outcome that was not accepted or changed nothing is decided again
   if (ring_.key_move().phase == protocol::RulesPhase::prepare) {
     sick_hosts_.on_key_move(outcome->estimate.bytes);
-    mover_.on_key_move_decided(without_names_of_keys(outcome->refusal), env_.now.mono);
+    mover_.spreader().on_key_move_decided(without_names_of_keys(outcome->refusal), env_.now.mono);
   }
   if (const auto index = group_.propose(*outcome)) proposed_.rules = *index;
 }

@@ -40,7 +40,7 @@ class RingLeader {
   // REQUIRES: RaftGroup::ready().
   void on_statement(const Peer& peer, const protocol::Frame& frame);
   void on_room_report(MemberId member, protocol::CopyRoom room) { plan_due_ |= mover_.on_room_report(member, room); }
-  void on_load_report(MemberId member, const protocol::NodeLoad& load) { plan_due_ |= mover_.on_load(member, load); }
+  void on_load_report(MemberId member, const protocol::NodeLoad& load);
   void on_join_report(const Member& member, bool joins, uint32_t workers) {
     plan_due_ |= scaler_.on_report(member, joins, workers);
   }
@@ -83,6 +83,8 @@ class RingLeader {
   // Records a lease for a member that has applied this table, unless it may have none. Returns whether it did.
   // REQUIRES: the leadership was confirmed after its heartbeat came [lease-grant].
   [[nodiscard]] bool grant_lease(const Member& member, TableVersion applied);
+  // See Spreader::forecast(). It asks for the census that it lacks.
+  [[nodiscard]] Spreading forecast_spreading(const RingState& ring, const TargetPlanner& targets);
   void deny_leases(const std::vector<MemberId>& gone, raft::Index by);
 
   [[nodiscard]] const LeaseBook& leases() const { return leases_; }
@@ -133,6 +135,7 @@ class RingLeader {
   void log_plan(const Plan& plan);
   void log_loss(const LossPlanner::Plan& plan);
   void log_moves(const Mover::Plan& moves);
+  void announce_spreading();
   void log_lost_slots();
 
   // ---- in ring_leader_health.cc
@@ -166,7 +169,8 @@ class RingLeader {
                             start_planner_,
                             kept_,
                             {.empty_on_loss = env_.settings.text(Setting::on_loss) == "empty",
-                             .patience = std::max(env_.micros(Setting::repair_after_ms), leases_.length())}};
+                             .patience = std::max(env_.micros(Setting::repair_after_ms), leases_.length()),
+                             .empties_pure_cache = env_.settings.text(Setting::on_loss) != "wait"}};
   WitnessBook witnesses_;
   LapseJudge lapses_{ring_, leases_, witnesses_, memory_.handovers, env_.now.mono};
   SickHosts sick_hosts_{ring_,        leases_, witnesses_, memory_.sickness, env_.micros(Setting::slow_host_ms),
@@ -180,6 +184,7 @@ class RingLeader {
   bool plan_due_ = false;
   bool barrier_due_ = false;
   bool rules_due_ = false;
+  bool has_announced_spreading_ = false;
   uint32_t lost_slots_ = 0;  // as last logged, like the next one
   uint32_t standing_slots_ = 0;
 };

@@ -52,6 +52,7 @@ void RingLeader::propose_plan(Millis lock_time) {
     propose_part(moves.intention);
     propose_part(moves.spreading);
     if (last) log_moves(moves);
+    announce_spreading();
   }
   // Absent members may be gone when the states are applied, and lost slots may restart empty after a load.
   if (!plan.states && !start_planner_.holds_moves()) log_lost_slots();
@@ -60,8 +61,9 @@ void RingLeader::propose_plan(Millis lock_time) {
 
 // Returns whether members or slots are to be given up.
 bool RingLeader::propose_loss() {
-  LossPlanner::Plan plan = loss_planner_.plan(env_.now.mono);
-  if (plan.empty) plan.empty->lost_at = group_.clock().at(env_.now);
+  const bool is_cache = is_pure_cache(ring_, mover_.targets().memory());
+  LossPlanner::Plan plan = loss_planner_.plan(env_.now.mono, is_cache);
+  if (plan.empty && !is_cache) plan.empty->lost_at = group_.clock().at(env_.now);
   std::optional<raft::Index> index;
   const auto propose = [&](const auto& part) {
     if (part) index = group_.propose(*part);
@@ -83,7 +85,7 @@ void RingLeader::log_loss(const LossPlanner::Plan& plan) {
   if (plan.given_up) {
     for (const MemberId id : plan.given_up->gone) {
       env_.log.warning(concat("node ", ring_.member(id)->listed.name,
-                              " has not returned within repair-after-ms, so its copies are given up, as on-loss says"));
+                              " has not returned in time, so its copies are given up, as on-loss says"));
     }
   }
   if (!plan.empty) return;
@@ -141,12 +143,23 @@ std::optional<raft::Index> RingLeader::propose_stop() {
 }
 
 void RingLeader::log_moves(const Mover::Plan& moves) {
-  if (moves.spreading) env_.log.info("the ring grows, so the keys are spread over the slots first");
+  if (moves.spreading)
+    env_.log.info(moves.spreading->verb == RulesVerb::remove
+                      ? "all keys are being spread, which switches sharding on"
+                      : "the largest kinds of keys are being spread; chainring status names them");
   if (moves.withdraws) {
     env_.log.warning(
         "a planned change of chains timed out and was rolled back; it will be retried with a longer timeout");
   }
   if (moves.target && !ring_.target().empty()) env_.log.info("the placement of slots was recomputed");
+}
+
+// [spread-again]
+void RingLeader::announce_spreading() {
+  const bool is_coming = mover_.spreader().finding().moves_keys() && !mover_.progress().awaits_spreading;
+  if (std::exchange(has_announced_spreading_, is_coming) || !is_coming) return;
+  env_.log.info(concat("the home has outgrown its share of the memory, so keys will be spread in ",
+                       duration_text(Spreader::kNotice), "; CONFIG SET auto-spread no prevents that"));
 }
 
 void RingLeader::check_orderly_stop() {

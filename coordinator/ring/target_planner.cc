@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "coordinator/ring/home_sizes.h"
 #include "ring/table.h"
 
 namespace chainring::coordinator {
@@ -20,6 +21,13 @@ struct SpareBudget {
 };
 constexpr SpareBudget kToMakeSpares{3.0 / 4, 1 + 1.0 / 32};
 constexpr SpareBudget kToKeepSpares{7.0 / 8, 1 + 1.0 / 16};
+
+// A new target has to lower the load of the fullest member by this factor. That is more than placement is imprecise.
+constexpr double kWorthMoving = 0.96;
+
+std::optional<double> home_of(const RingState& ring, uint16_t permille) {
+  return ring.has_home() ? std::optional(permille / 1000.0) : std::nullopt;
+}
 
 TargetPlanner::Runs runs_of_chains(const std::vector<ring::Chain>& chains) {
   TargetPlanner::Runs runs;
@@ -112,8 +120,8 @@ TargetPlanner::Runs target_with_stopped_nodes(const RingState& ring, const Worke
   for (const ring::Candidate& one : members) now.insert(one.id);
   const bool any_stopped = std::ranges::any_of(now, [&](MemberId id) { return ring.member(id)->draining; });
   if (!any_stopped || before != now || !ring.reshard().change().text.empty()) return {};
-  TargetPlanner::Runs runs =
-      runs_of_chains(ring::target_table(members, ring.copies(), restored_chains(ring, members, ring.copies())));
+  TargetPlanner::Runs runs = runs_of_chains(ring::target_table(
+      members, ring.copies(), restored_chains(ring, members, ring.copies()), home_of(ring, ring.home_permille())));
   if (count_copies(runs) != count_copies(ring.target())) runs.clear();  // [spare-copies]
   return runs;
 }
@@ -175,16 +183,17 @@ bool TargetPlanner::on_load(MemberId member, const protocol::NodeLoad& load) {
   return is_first || has_new_limit;
 }
 
-TargetPlanner::Choices TargetPlanner::choices_for(const RingState& ring) const {
+TargetPlanner::Choices TargetPlanner::choices_for(const RingState& ring, uint16_t home_permille) const {
   if (Runs runs = target_with_stopped_nodes(ring, workers_); !runs.empty()) return {std::move(runs), {}};
   const std::vector<ring::Candidate> members = placed_candidates(ring, workers_);
   if (members.empty()) return {runs_of_chains(chains_in_force(ring)), {}};
   const std::vector<ring::Chain> in_force = restored_chains(ring, members, ring.copies());
-  std::vector<ring::Chain> target = ring::target_table(members, ring.copies(), in_force);
+  const std::optional<double> home = home_of(ring, home_permille);
+  std::vector<ring::Chain> target = ring::target_table(members, ring.copies(), in_force, home);
   Choices choices{runs_of_chains(target), {}};
   if (!has_limits() || lost_nodes(ring).empty()) return choices;
   if (const size_t copies = copies_without_stand_ins(ring); copies < target.front().size()) {
-    target = ring::target_table(members, static_cast<uint32_t>(copies), restored_chains(ring, members, copies));
+    target = ring::target_table(members, static_cast<uint32_t>(copies), restored_chains(ring, members, copies), home);
   } else {
     omit_copies_on_same_host(ring, in_force, target);
   }
@@ -209,8 +218,55 @@ SlotsByMember TargetPlanner::unaffordable(const RingState& ring, const Choices& 
   return found;
 }
 
-TargetPlanner::Runs TargetPlanner::target_for(const RingState& ring) const {
-  Choices choices = choices_for(ring);
+uint16_t TargetPlanner::measured_home(const RingState& ring, double spread) const {
+  if (!ring.has_home() || !weighs_home_) return 0;
+  const std::optional<HomeSizes> sizes = home_sizes(ring, memory_);
+  return sizes ? sizes->permille_after(spread) : ring.home_permille();
+}
+
+// A restart or a failure keeps the figure, so that no slot moves without need [same-slots-back].
+uint16_t TargetPlanner::assumed_home(const RingState& ring, double spread) const {
+  const bool is_asked_for = !ring.reshard().change().text.empty() && !ring.is_moving_keys();
+  return is_asked_for || spread > 0 ? measured_home(ring, spread) : ring.home_permille();
+}
+
+// [home-is-pinned]. After a move of keys it looks at once, because the slots of a growing ring have waited for that.
+std::optional<TargetEntry> TargetPlanner::rebalance(const RingState& ring, Micros now) {
+  constexpr int kNoticedPermille = 10;
+  const bool have_keys_moved = std::exchange(saw_keys_move_, ring.is_moving_keys()) || !ring.has_home();
+  if ((!ring.has_home() && ring.home_permille() == 0) || ring.is_moving_keys() || !weighs_home_) return std::nullopt;
+  if (!have_keys_moved && now < weigh_home_at_) {
+    if (ring.members().placed_count() > ring.copies()) next_check_ = std::min(next_check_, weigh_home_at_);
+    return std::nullopt;
+  }
+  weigh_home_at_ = now + kWeighHomeEvery;
+  if (!home_share(ring, workers_)) return std::nullopt;
+  next_check_ = std::min(next_check_, weigh_home_at_);
+  const auto is_away = [](const Member& member) { return member.placed && (!member.is_there() || member.draining); };
+  const bool is_calm = ring.slots_left() == 0 && std::ranges::none_of(ring.members(), is_away);
+  const uint16_t permille = measured_home(ring);
+  const auto is_near = [permille](int other) { return std::abs(permille - other) < kNoticedPermille; };
+  if (!withheld_.empty() || is_near(ring.home_permille())) return std::nullopt;
+  if (!have_keys_moved && (!is_calm || (weighed_permille_ && is_near(*weighed_permille_)))) return std::nullopt;
+  Choices choices = choices_for(ring, permille);
+  const auto greatest_load = [&](const Runs& target) {
+    double greatest = 0;
+    for (const auto& [id, member] : forecast_memory(ring.ranges(), target, memory_).members)
+      greatest = std::max(greatest, static_cast<double>(member.needed) / ring.member(id)->listed.weight);
+    return greatest;
+  };
+  const bool is_worth_it =
+      have_keys_moved || (permille != 0 && greatest_load(choices.full) < kWorthMoving * greatest_load(ring.target()));
+  if (!is_worth_it || !choices.lean.empty()) {
+    weighed_permille_ = permille;
+    return std::nullopt;
+  }
+  weighed_permille_.reset();
+  return TargetEntry{ring.placement_revision(), std::move(choices.full), permille};
+}
+
+TargetPlanner::Runs TargetPlanner::target_for(const RingState& ring, double spread) const {
+  Choices choices = choices_for(ring, assumed_home(ring, spread));
   return std::move(unaffordable(ring, choices, false).empty() ? choices.full : choices.lean);
 }
 
@@ -278,10 +334,11 @@ std::optional<TargetEntry> TargetPlanner::plan(const RingState& ring, const Leas
     const auto exits = [](const Member& member) { return member.draining; };
     if (frost_ == Frost::frozen || (has_lost_nodes && target_has_member(ring, exits))) return std::nullopt;
     next_check_ = review_at_;
-    if (!needs_review(ring, now)) return std::nullopt;
+    if (!needs_review(ring, now)) return rebalance(ring, now);
   }
   frost_ = Frost::none;
-  choices_ = choices_for(ring);
+  const uint16_t home_permille = assumed_home(ring);
+  choices_ = choices_for(ring, home_permille);
   withheld_ = unaffordable(ring, choices_, now < held_off_until_);
   trend_ = 1;
   rests_since_ = kNever;
@@ -289,6 +346,7 @@ std::optional<TargetEntry> TargetPlanner::plan(const RingState& ring, const Leas
   TargetEntry entry;
   entry.placement_revision = ring.placement_revision();
   entry.runs = withheld_.empty() ? choices_.full : choices_.lean;
+  entry.home_permille = home_permille;
   if (is_due) return entry;
   if (count_copies(entry.runs) == count_copies(ring.target()) && !is_unsound(ring)) return std::nullopt;
   if (!withheld_.empty() && now >= held_off_until_) {
@@ -305,6 +363,7 @@ TargetEntry TargetPlanner::freeze(const RingState& ring, SlotsByMember without_r
   TargetEntry entry;
   entry.placement_revision = ring.placement_revision();
   entry.runs = runs_of_chains(chains_in_force(ring));
+  entry.home_permille = ring.home_permille();
   return entry;
 }
 

@@ -1,6 +1,6 @@
 // Decides which target the slots move to. That is the result of ring::target_table, without the spare copies for which
 // there is no memory [spare-copies]. A spare copy is a third or later one that replaces a lost copy, and either adds
-// no host to its chain or stands in for a missing zone.
+// no host to its chain or stands in for a missing zone. The target also follows the size of the home [home-is-pinned].
 //
 // Volatile: a new leader checks the replicated target against the heartbeats. Pure: time is an argument.
 // Thread-safety: none; one owner.
@@ -27,14 +27,21 @@ class TargetPlanner {
   static constexpr Micros kFirstHoldOff = 5 * kMicrosPerSecond;
   static constexpr Micros kHoldOffMax = 600 * kMicrosPerSecond;
 
+  // How often the size of the home is compared with what the target assumes.
+  static constexpr Micros kWeighHomeEvery = 2 * kMicrosPerSecond;
+
   // A member's heartbeat. Returns whether plan() is due.
   bool on_load(MemberId member, const protocol::NodeLoad& load);
   // A new target, if one is needed. While a node is lost, it first waits for a heartbeat of each member with a lease.
   // REQUIRES: there are ranges, and all earlier proposals have been applied or lost.
   [[nodiscard]] std::optional<TargetEntry> plan(const RingState& ring, const LeaseBook& leases, Micros now);
   [[nodiscard]] Micros next_check() const { return next_check_; }
-  // The target that a state would get, such as the one after a change. REQUIRES: there are ranges.
-  [[nodiscard]] Runs target_for(const RingState& ring) const;
+  // The target that a state would get, such as the one after a change, once this fraction of its home is spread.
+  // REQUIRES: there are ranges.
+  [[nodiscard]] Runs target_for(const RingState& ring, double spread = 0) const;
+  // Before kGrowthVersion, a target cannot record the size of the home.
+  void set_weighs_home(bool weighs) { weighs_home_ = weighs; }
+  [[nodiscard]] bool weighs_home() const { return weighs_home_; }
 
   // A target that leaves all slots where they are, because these members have no room for so many [cancel-ends]. It
   // holds until the placement changes, or until thaw() is called for one of the members.
@@ -56,7 +63,10 @@ class TargetPlanner {
   };
   enum class Frost { none, frozen, thawed };
 
-  [[nodiscard]] Choices choices_for(const RingState& ring) const;
+  [[nodiscard]] Choices choices_for(const RingState& ring, uint16_t home_permille) const;
+  [[nodiscard]] uint16_t measured_home(const RingState& ring, double spread = 0) const;
+  [[nodiscard]] uint16_t assumed_home(const RingState& ring, double spread = 0) const;
+  [[nodiscard]] std::optional<TargetEntry> rebalance(const RingState& ring, Micros now);
   [[nodiscard]] SlotsByMember unaffordable(const RingState& ring, const Choices& choices, bool is_held_off) const;
   [[nodiscard]] bool is_unsound(const RingState& ring) const;
   [[nodiscard]] bool needs_review(const RingState& ring, Micros now);
@@ -76,6 +86,10 @@ class TargetPlanner {
   Micros hold_off_ = kFirstHoldOff;
   Micros held_off_until_ = 0;
   Micros review_at_ = kNever;
+  bool weighs_home_ = true;
+  Micros weigh_home_at_ = 0;
+  bool saw_keys_move_ = false;
+  std::optional<uint16_t> weighed_permille_;  // for which a new target was last found not to be worth its moves
   Micros next_check_ = kNever;
 };
 

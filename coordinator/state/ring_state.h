@@ -148,11 +148,14 @@ class RingState {
   [[nodiscard]] uint64_t target_revision() const { return target_revision_; }
   // The target chain of every slot; empty before the first one is computed.
   [[nodiscard]] const std::vector<IntendedRun>& target() const { return target_; }
+  [[nodiscard]] uint16_t home_permille() const { return home_permille_; }  // see TargetEntry
   [[nodiscard]] const Reshard& reshard() const { return reshard_; }
 
   // The placement rules in force, in the order in which they were added [agreed-slot].
   [[nodiscard]] const std::vector<std::string>& rules() const { return rules_; }
-  [[nodiscard]] bool is_unsharded() const { return protocol::has_unsharded_rule(rules_); }  // [one-slot]
+  [[nodiscard]] bool has_home() const { return protocol::has_home_rule(rules_); }  // [home-stays]
+  [[nodiscard]] bool is_unsharded() const;                                         // [one-slot]
+  [[nodiscard]] bool heads_home(MemberId id) const;
   [[nodiscard]] const RulesChange& rules_change() const { return rules_change_; }
   // Call it before each entry from kDeliveryVersion on. Earlier releases count neither setbacks nor done slots.
   void count_setbacks() { counts_setbacks_ = true; }
@@ -174,6 +177,7 @@ class RingState {
       ranges_version_, epochs_, next_member_, stopped_, stopped_before_, members_, ranges_, placement_revision_,
       target_revision_, target_, slots_total_, reshard_, rules_, rules_change_);
     if (a.version() >= kGroupsVersion) a(key_move_);
+    if (a.version() >= kGrowthVersion) a(home_permille_);
   }
   // Beside fields(), for snapshots of earlier formats do not have them.
   void read_later_fields(ByteReader& reader, bool with_stop) {
@@ -226,6 +230,7 @@ class RingState {
   uint64_t placement_revision_ = 0;
   uint64_t target_revision_ = 0;
   std::vector<IntendedRun> target_;
+  uint16_t home_permille_ = 0;
   uint32_t slots_total_ = 0;
   Reshard reshard_;
 

@@ -112,12 +112,14 @@ void warn_of_overload(const RingState& ring, const StatusFacts& facts, Findings&
       if (const auto own = routers.extract(inner->name)) overload.waiting_clients += own.mapped().waiting_clients;
       remedy = "spread the clients over all routers, or use more cores with router-inside no or with workers";
     }
-    if (ring.is_unsharded() && load.writes > 0)
+    const bool is_at_home = ring.is_unsharded() || (ring.has_home() && !load.hot_slots.empty() &&
+                                                    load.hot_slots.front().slot == protocol::kHomeSlot);
+    if (is_at_home && load.writes > 0)
       remedy = "reduce the load, or let all nodes execute writes with chainring reshard --sharding yes";
     if (facts.moves.learning > 0 || !facts.stop.loading.empty())
       remedy = "wait until the slots that are moving have been copied, or lower copy-rate";
     const protocol::HotSlot hottest =
-        load.hot_slots.empty() || ring.is_unsharded() ? protocol::HotSlot() : load.hot_slots.front();
+        load.hot_slots.empty() || is_at_home ? protocol::HotSlot() : load.hot_slots.front();
     if (hottest.busy_us > load.busy_us / 2) remedy = "make the commands of that slot cheaper, or spread its keys";
     warn(process, overload, hottest.busy_us < kMicrosPerSecond / 100 ? "" : concat("; ", hottest.text()),
          concat("find the cause with SLOWLOG GET, chainring top and the logs of the routers; then ", remedy));

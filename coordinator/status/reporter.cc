@@ -312,6 +312,8 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   facts.scaling =
       scaling_status(ring_, leader_.scaler(), leader_.leases(), env_.now.mono, leader_.is_scaling_proposed());
   facts.moves = leader_.mover().progress();
+  facts.spreading = leader_.mover().spreader().finding();
+  facts.spreading_refusal = leader_.mover().spreader().refusal();
   if (facts.moves.awaits_spreading) facts.key_move = leader_.rules_progress();
   facts.copied = leader_.change_meter().copied(leader_.mover().copied());
   facts.change_ms = leader_.change_timer().running(env_.now.mono) / kMicrosPerMilli;

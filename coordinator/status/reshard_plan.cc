@@ -7,6 +7,7 @@
 #include "base/quantity.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "coordinator/report/json.h"
 #include "coordinator/report/reports.h"
 #include "coordinator/report/sharding.h"
@@ -95,28 +96,107 @@ std::vector<ring::Chain> chains_by_slot(const TargetPlanner::Runs& runs) {
   return chains;
 }
 
-TargetPlanner::Runs present_target(const RingState& ring, const TargetPlanner& targets) {
+// What a state leads to.
+struct Outlook {
+  std::optional<Spreading> spreading;  // if it outgrows one chain
+  TargetPlanner::Runs target;
+  MemoryForecast forecast;
+};
+
+// Until the kinds are known, all keys are taken to be spread.
+Outlook outlook_of(const RingState& ring, const TargetPlanner& targets, const SpreadingForecast& forecast_spreading) {
+  Outlook outlook;
+  double spread = 0;
+  if (ring.has_home() && !ring.is_moving_keys() && outgrows_one_chain(ring, targets.workers())) {
+    outlook.spreading = forecast_spreading ? forecast_spreading(ring, targets) : Spreading{.lacks_figures = true};
+    spread = outlook.spreading->lacks_figures ? 1 : outlook.spreading->bytes();
+  } else if (ring.is_moving_keys() && outgrows_one_chain(ring, targets.workers())) {
+    spread = protocol::has_home_rule(ring.key_move().previous_rules) ? 1 : 0;
+  }
   const bool is_under_way = ring.target_revision() == ring.placement_revision() && ring.slots_left() > 0;
-  return is_under_way ? ring.target() : targets.target_for(ring);
+  outlook.target = is_under_way && spread == 0 ? ring.target() : targets.target_for(ring, spread);
+  outlook.forecast = forecast_spread_memory(ring.ranges(), outlook.target, targets.memory(), spread);
+  return outlook;
 }
 
-MemoryForecast forecast_of_change(const RingState& after, const TargetPlanner::Runs& target,
-                                  const TargetPlanner& targets) {
-  if (awaits_spreading(after, targets.workers()))
-    return forecast_spread_memory(after.ranges(), target, targets.memory());
-  return forecast_memory(after.ranges(), target, targets.memory());
+std::string_view reason_name(Spreading::All reason) {
+  if (reason == Spreading::All::for_cluster_clients) return "cluster_clients";
+  return reason == Spreading::All::for_pure_cache ? "pure_cache" : "earlier_release";
 }
 
-PlanReport::Spreading planned_spreading(const RingState& ring, const MemoryByMember& memory, int64_t bytes) {
-  const ring::Chain& chain = ring.range_of(protocol::kUnshardedSlot).chain;
-  SwitchedData data{.bytes = bytes, .has_logs = ring.stop().append_logs.any_of(chain)};
+PlanReport::Spreading planned_spreading(const RingState& ring, const MemoryByMember& memory, const Spreading& found) {
+  const ring::Chain& chain = ring.range_of(protocol::kHomeSlot).chain;
+  const HomeSizes sizes = home_sizes(ring, memory).value_or(HomeSizes());
+  double keys = 0;  // at home; spread keys are taken to be as large as these
   for (const auto& [id, figures] : memory) {
     const Member* const member = ring.member(id);
-    if (member == nullptr || !member->is_there()) continue;
-    data.keys += static_cast<int64_t>(std::min<uint64_t>(figures.headed_keys, figures.stored));
-    if (ring::contains(chain, id)) data.memory_max = std::max(data.memory_max, figures.max);
+    if (member != nullptr && member->is_there())
+      keys += static_cast<double>(std::min(figures.headed_keys, figures.stored));
   }
-  return {data.keys, switch_duration(data) / kMicrosPerMilli};
+  const auto bytes = static_cast<double>(sizes.home);
+  if (!ring.is_unsharded()) keys *= bytes / static_cast<double>(sizes.all + 1);
+  const auto reports_of = [&](const Spreading::Kinds& kinds) {
+    std::vector<KindReport> reports;
+    for (const protocol::HomeCensus::Kind& kind : kinds) {
+      reports.push_back({printable(kind.pattern), std::llround(keys * kind.keys / protocol::HomeCensus::kWhole),
+                         std::llround(bytes * kind.bytes / protocol::HomeCensus::kWhole)});
+    }
+    return reports;
+  };
+  const SwitchedData data{std::llround(keys * (found.lacks_figures ? 1 : found.keys())),
+                          std::llround(bytes * (found.lacks_figures ? 1 : found.bytes())),
+                          ring.stop().append_logs.any_of(chain), sizes.capacity};
+  return {
+      .keys = data.keys,
+      .takes_ms = found.moves_keys() || found.lacks_figures ? switch_duration(data) / kMicrosPerMilli : 0,
+      .is_counting = found.lacks_figures,
+      .all_keys = found.all == Spreading::All::no ? std::nullopt : std::optional<std::string>(reason_name(found.all)),
+      .kinds = reports_of(found.kinds),
+      .suggested = reports_of(found.suggested),
+      .home_bytes = static_cast<int64_t>(sizes.home) - data.bytes,
+      .stays_too_large = found.stays_too_large};
+}
+
+// The fullest member decides how much fits. Without limits, all members are taken to have the same memory.
+std::optional<int64_t> capacity_percent(const RingState& ring, const MemoryByMember& memory,
+                                        const MemoryForecast& forecast) {
+  const HomeSizes sizes = home_sizes(ring, memory).value_or(HomeSizes());
+  const bool has_limits = std::ranges::all_of(memory, [](const auto& one) { return one.second.max != 0; });
+  double before = 0, after = 0;
+  for (const auto& [id, member] : forecast.members) {
+    const double max = has_limits ? static_cast<double>(member.now.max) : 1;
+    before = std::max(before, static_cast<double>(member.now.stored) / max);
+    after = std::max(after, static_cast<double>(member.needed) / max);
+  }
+  if (sizes.is_negligible(sizes.all) || after == 0) return std::nullopt;
+  return std::llround(100 * before / after);
+}
+
+// Registers a node that is like the newest one of the ring, on a new host in the smallest zone. Returns its addition.
+ReshardEntry imagine_node(const std::string& name, RingState& ring, TargetPlanner& targets) {
+  protocol::NodeLoad load;
+  std::map<std::string, size_t> zones;
+  for (const Member& member : ring.members()) {
+    const auto known = targets.memory().find(member.listed.id);
+    if (!member.in_target() || known == targets.memory().end()) continue;
+    ++zones[member.listed.failure_zone];
+    load.memory_max = known->second.max;
+    load.evicts = known->second.evicts;
+    load.traits = known->second.traits;
+    load.stored = {.usable = known->second.usable, .kept_max = known->second.kept_max};
+    load.workers = std::clamp<uint32_t>(targets.workers().at(member.listed.id), 1, kMembersMax);
+  }
+  const auto smallest = std::ranges::min_element(zones, {}, [](const auto& zone) { return zone.second; });
+  for (uint32_t worker = 1; worker <= load.workers; ++worker) {
+    Incarnation unused = 1;
+    while (ring.members().find(unused) != nullptr) ++unused;
+    ring.apply(RegisterEntry{load.workers == 1 ? name : concat(name, '-', worker), unused, name, 1,
+                             concat("the host of ", name), smallest == zones.end() ? "" : smallest->first,
+                             ring::Candidate().weight});
+    if (const Member* const added = ring.members().find(unused)) targets.on_load(added->listed.id, load);
+  }
+  return load.workers == 1 ? ReshardEntry{ReshardVerb::add, name}
+                           : ReshardEntry{ReshardVerb::add_workers, name, load.workers};
 }
 
 bool adds_node(const ReshardEntry& change) {
@@ -139,12 +219,12 @@ bool must_fit(const RingState& ring, const ReshardEntry& change) {
 
 // `forecast` is for the target after the change.
 Status judge_fit(const RingState& ring, const ReshardEntry& change, const TargetPlanner& targets,
-                 const MemoryForecast& forecast) {
+                 const SpreadingForecast& spreading, const MemoryForecast& forecast) {
   if (forecast.lacking == 0 || !must_fit(ring, change)) return {};
   const bool overflows = std::ranges::any_of(forecast.members, [](const auto& one) { return one.second.overflows(); });
   // Nearly all missing copies are better than none, so a node that was full to the brim can be replaced.
   if (adds_node(change) && !overflows && fewest_copies(chains_in_force(ring)) < ring.copies()) return {};
-  if (forecast.lacking <= forecast_of_change(ring, present_target(ring, targets), targets).lacking) return {};
+  if (forecast.lacking <= outlook_of(ring, targets, spreading).forecast.lacking) return {};
   const auto lacking = [](const auto& one) { return one.second.lacking; };
   const auto& [id, worst] = *std::ranges::max_element(forecast.members, {}, lacking);
   const auto others = std::ranges::count_if(forecast.members, [&](const auto& one) { return lacking(one) > 0; }) - 1;
@@ -170,27 +250,17 @@ PlanReport::Member with_memory(PlanReport::Member share, MemberId id, const Memo
   return share;
 }
 
-}  // namespace
-
-Status check_fit(const RingState& ring, const ReshardEntry& change, const TargetPlanner& targets) {
-  if (ring.ranges().empty() || !targets.has_limits() || !must_fit(ring, change) || !ring.check(change).ok()) return {};
-  RingState after = ring;
-  after.apply(change);
-  return judge_fit(ring, change, targets, forecast_of_change(after, targets.target_for(after), targets));
-}
-
-Result<std::string> plan_json(const RingState& ring, const ReshardEntry* change, const TargetPlanner& targets) {
-  if (ring.ranges().empty())
-    return Status(ErrorCode::unavailable, "there is no ring yet: nodes have to register first");
+Result<PlanReport> plan_of(const RingState& ring, const ReshardEntry* change, const TargetPlanner& targets,
+                           const SpreadingForecast& spreading) {
   RingState after = ring;
   if (change != nullptr) {
     if (Status allowed = after.check(*change); !allowed.ok()) return allowed;
     after.apply(*change);
   }
   const std::vector<ring::Chain> from = chains_in_force(ring);
-  const TargetPlanner::Runs target = present_target(after, targets);
-  const std::vector<ring::Chain> to = chains_by_slot(target);
-  const MemoryForecast forecast = forecast_of_change(after, target, targets);
+  const Outlook outlook = outlook_of(after, targets, spreading);
+  const std::vector<ring::Chain> to = chains_by_slot(outlook.target);
+  const MemoryForecast& forecast = outlook.forecast;
   const Sums sums = sums_of(after, from, to);
 
   PlanReport plan{.moves = sums.moves,
@@ -205,11 +275,39 @@ Result<std::string> plan_json(const RingState& ring, const ReshardEntry* change,
                   .data_bytes = static_cast<int64_t>(forecast.data),
                   .evicted_bytes = static_cast<int64_t>(forecast.evicted)};
   for (const auto& [id, share] : sums.members) plan.members.push_back(with_memory(share, id, forecast));
-  if (const Status fits = change == nullptr ? Status() : judge_fit(ring, *change, targets, forecast); !fits.ok())
+  if (const Status fits = change == nullptr ? Status() : judge_fit(ring, *change, targets, spreading, forecast);
+      !fits.ok())
     plan.refusal = fits.message();
-  if (awaits_spreading(after, targets.workers()))
-    plan.spreading = planned_spreading(ring, targets.memory(), plan.data_bytes);
-  return json_of(plan);
+  if (outlook.spreading) plan.spreading = planned_spreading(ring, targets.memory(), *outlook.spreading);
+  plan.capacity_percent = capacity_percent(ring, targets.memory(), forecast);
+  return plan;
+}
+
+}  // namespace
+
+Status check_fit(const RingState& ring, const ReshardEntry& change, const TargetPlanner& targets,
+                 const SpreadingForecast& spreading) {
+  if (ring.ranges().empty() || !targets.has_limits() || !must_fit(ring, change) || !ring.check(change).ok()) return {};
+  RingState after = ring;
+  after.apply(change);
+  return judge_fit(ring, change, targets, spreading, outlook_of(after, targets, spreading).forecast);
+}
+
+Result<std::string> plan_json(const RingState& ring, const ReshardEntry* change, const TargetPlanner& targets,
+                              const SpreadingForecast& spreading) {
+  if (ring.ranges().empty())
+    return Status(ErrorCode::unavailable, "there is no ring yet: nodes have to register first");
+  if (change != nullptr && change->verb == ReshardVerb::add && ring.members().newest(change->name) == nullptr &&
+      !ring.members().full()) {
+    RingState larger = ring;
+    TargetPlanner imagined = targets;
+    const ReshardEntry addition = imagine_node(change->name, larger, imagined);
+    Result<PlanReport> plan = plan_of(larger, &addition, imagined, spreading);
+    if (plan.ok()) plan->is_unstarted = true;
+    return plan.ok() ? Result<std::string>(json_of(*plan)) : plan.status();
+  }
+  const Result<PlanReport> plan = plan_of(ring, change, targets, spreading);
+  return plan.ok() ? Result<std::string>(json_of(*plan)) : plan.status();
 }
 
 }  // namespace chainring::coordinator

@@ -32,19 +32,11 @@ StatusReport::Suggestion suggestion_for(const protocol::RuleCandidate& candidate
   return suggestion;
 }
 
-std::vector<StatusReport::Suggestion> suggest_sharding(const StatusSummary& status) {
-  if (all_hold_every_key(status) || !status.reshard.idle() || status.slots.served < kSlotCount) return {};
-  return {{"sharding",
-           "some nodes or workers hold no keys, because the cluster is not sharded",
-           "run chainring reshard --sharding yes",
-           {}}};
-}
-
 }  // namespace
 
 std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const StatusFacts& facts,
                                                     const StatusSummary& status) {
-  if (!status.sharding) return suggest_sharding(status);
+  if (!status.sharding) return {};
   std::vector<protocol::RuleCandidate> reports;
   for_each_present_load(ring, facts, [&](const std::string&, const protocol::NodeLoad& load) {
     reports.insert(reports.end(), load.rule_candidates.begin(), load.rule_candidates.end());
@@ -55,6 +47,7 @@ std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const
              "keep all keys in one slot with chainring reshard --sharding no",
              {}}};
   }
+  if (ring.has_home()) return {};
   std::vector<StatusReport::Suggestion> suggestions;
   bool has_unnamed = false;  // further ones would repeat its advice
   for (protocol::RuleCandidate candidate : protocol::choose_rules(reports)) {
@@ -66,12 +59,12 @@ std::vector<StatusReport::Suggestion> suggest_rules(const RingState& ring, const
 }
 
 void warn_of_placement(const RingState& ring, const StatusFacts& facts, Findings& found) {
-  if (ring.is_unsharded() || protocol::has_unsharded_rule(ring.key_move().previous_rules)) return;
+  if (ring.is_unsharded() || protocol::has_home_rule(ring.key_move().previous_rules)) return;
   uint64_t lost_us = 0;
   std::map<Slot, std::pair<std::string, protocol::LargeSlot>> large;  // with the smallest node that reports it
   for_each_present_load(ring, facts, [&](const std::string& name, const protocol::NodeLoad& load) {
     lost_us = std::max(lost_us, load.figure_of(Problem::transactions_wait).value_or(0));
-    if (!load.large_slot) return;
+    if (!load.large_slot || (ring.has_home() && load.large_slot->slot == protocol::kHomeSlot)) return;
     auto& known = large[load.large_slot->slot];
     if (known.first.empty() || load.large_slot->capacity < known.second.capacity) known = {name, *load.large_slot};
   });

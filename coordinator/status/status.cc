@@ -8,6 +8,7 @@
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "coordinator/report/progress.h"
+#include "coordinator/status/home_status.h"
 #include "coordinator/status/load.h"
 #include "coordinator/status/rule_suggestions.h"
 #include "coordinator/status/status_problems.h"
@@ -120,8 +121,13 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
     }
     if (const auto known = facts.loads.find(listed.id); known != facts.loads.end()) {
       const protocol::NodeLoad& load = known->second;
-      out.load = {figures_of(listed.id, facts), load.keys,           load.protected_keys,
-                  load.protected_bytes,         load.refuses_writes, load.busy_us};
+      out.load = {figures_of(listed.id, facts),
+                  load.keys,
+                  load.protected_keys,
+                  load.protected_bytes,
+                  load.refuses_writes,
+                  load.busy_us,
+                  std::max(load.held_keys, load.keys)};
     }
     if (const auto known = facts.times.find(listed.id); known != facts.times.end()) {
       out.reads = latency_of(known->second.reads);
@@ -143,7 +149,7 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
 uint64_t protected_keys(const RingState& ring, const StatusFacts& facts) {
   uint64_t copies = 0, keys = 0;
   for (const protocol::TableRange& range : ring.ranges()) copies += range.chain.size() * slot_count(range);
-  if (ring.is_unsharded() && copies > 0) copies = ring.range_of(protocol::kUnshardedSlot).chain.size() * kSlotCount;
+  if (ring.is_unsharded() && copies > 0) copies = ring.range_of(protocol::kHomeSlot).chain.size() * kSlotCount;
   for (const auto& [member, load] : facts.loads) keys += load.protected_keys;
   return copies == 0 ? 0 : (keys * kSlotCount + copies / 2) / copies;
 }
@@ -180,15 +186,14 @@ void add_progress(const RingState& ring, const StatusFacts& facts, ReshardReport
       concat("waiting for node ", name_of(ring, slowest->first), " to load its files: ", loading_text(slowest->second));
 }
 
-// One slot has all keys, so only their number shows how far the spreading is [growth-spreads].
+// The keys are in one slot, so only their number shows how far the spreading is [growth-spreads].
 void add_spreading(const RingState& ring, const StatusFacts& facts, ReshardReport& report) {
-  const std::string& obstacle =
-      facts.key_move.obstacle.empty() ? facts.moves.spreading_refusal : facts.key_move.obstacle;
+  const std::string& obstacle = facts.key_move.obstacle.empty() ? facts.spreading_refusal : facts.key_move.obstacle;
   if (ring.is_moving_keys())
     append_text(report.trouble, ": ", facts.key_move.keys_moved, " of ", quantity_text(ring.key_move().keys, "key"));
   if (!obstacle.empty()) append_text(report.trouble, ": ", obstacle);
   if (!obstacle.empty() && !ring.is_moving_keys())
-    append_text(report.trouble, "; the leader tries again every ", duration_text(Mover::kSpreadAgainAfter));
+    append_text(report.trouble, "; the leader tries again every ", duration_text(Spreader::kAgainAfter));
   if (obstacle.empty() && report.state == ReshardState::waiting) report.state = ReshardState::moving;
 }
 
@@ -234,7 +239,9 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   status.warnings = found.warnings();
   status.keys_moving = ring.is_moving_keys();
   status.sharding = !ring.is_unsharded();
+  status.home = home_report(ring, facts);
   status.suggestions = suggest_rules(ring, facts, status);
+  if (auto spread = suggest_spreading(ring, facts)) status.suggestions.push_back(*std::move(spread));
   status.shut_down = ring.stopped();
   return status;
 }

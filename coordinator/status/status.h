@@ -108,6 +108,8 @@ struct StatusFacts {
   std::map<std::string, protocol::NodeLoad> overloaded_nodes;  // by name, like the next one
   std::map<std::string, protocol::Overload> overloaded_routers;
   Mover::Progress moves;
+  Spreading spreading;            // as the leader has last found it
+  std::string spreading_refusal;  // why its last attempt was refused
   RulesCheck::Progress key_move;
   Mover::Copied copied;   // since the moving began
   int64_t change_ms = 0;  // how long the change of the ring has been under way, as far as this leader has seen

@@ -22,7 +22,7 @@ constexpr std::pair<std::string_view, std::vector<std::string> BackupConfig::*> 
 
 void BackupConfig::add_map_rules(const std::vector<std::string>& rules) {
   for (const std::string& rule : rules) {
-    if (rule == protocol::kUnshardedRule) continue;  // sharding depends on the machines, so the target keeps its choice
+    if (protocol::concerns_home(rule)) continue;
     protocol::is_lock_rule(rule) ? lock_patterns.push_back(rule.substr(1)) : placement_rules.push_back(rule);
   }
 }

@@ -48,6 +48,11 @@ static_assert(kOpsBytesMax + 4 * SlotDeduplication::kRoomBytes <= kOpsAndReplies
   body.earlier.push_back({protocol::kRecordMessages, messages});
 }
 
+[[gnu::noinline]] std::string_view key_hashes_of(const RecordQueue::Record& record) {
+  ByteReader reader(record.body().front);
+  return reader.raw(reader.varint() * sizeof(uint64_t));
+}
+
 }  // namespace
 
 // ---- at the head ----------------------------------------------------------------------------------------------------
@@ -114,6 +119,10 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
     scratch_.clear();
     write_body(scratch_, record.key_hashes, body);
     if (backlog_.records(record.slot)) backlog_.add(head, {body.bytes});
+  } else if (quiet_times_.is_in_use()) {
+    scratch_.clear();
+    for (const uint64_t hash : record.key_hashes) ByteWriter{scratch_}(hash);
+    body.key_hashes = scratch_;
   }
   remember_answer();
   commit_as_tail(state, head, body, kNoBatch);
@@ -143,6 +152,19 @@ bool Chains::learn_answered(Slot slot, Incarnation sender, uint64_t answered_bel
   if (state.committed == before) return false;
   observer_.committed(slot, state.committed);
   return true;
+}
+
+// Records that only a request has shown to be committed are still in the queue, and not in quiet_times_.
+Micros Chains::quiet_time(Slot slot, uint64_t key_hash, Incarnation sender, uint64_t answered_below) {
+  const SlotState& state = slots_[slot];
+  const Micros quiet = quiet_times_.of(key_hash, now_);
+  const Sequence last = std::max(state.whole_slot, state.pending.last_touching(key_hash));
+  if (last <= state.acknowledged()) return quiet;
+  for (const auto* record = state.pending.first(); record != nullptr; record = record->next) {
+    const protocol::RecordHead& head = record->head;
+    if (head.sequence >= last && head.sender == sender) return head.number < answered_below ? quiet : 0;
+  }
+  return 0;
 }
 
 bool Chains::handles(protocol::FrameType type) {
@@ -310,6 +332,7 @@ void Chains::commit_as_tail(SlotState& state, const protocol::RecordHead& head, 
                     [&](MemberId learner) { out_.add_record(learner, state.position, head, BodyParts::of(body)); });
   }
   state.committed = state.applied;
+  if (quiet_times_.is_in_use()) quiet_times_.note_commit(body.key_hashes);
   if (state.predecessor != kNoMember) {
     acknowledgements_.committed(head.slot, batch, now_);
     if (head.request != 0 &&
@@ -377,6 +400,7 @@ void Chains::commit_to(Slot slot, Sequence sequence, Micros committed_at, std::s
     const bool owed = record.owed || std::ranges::find(unanswered, record.head.sequence) != unanswered.end();
     if (record.head.request != 0) settle_write(slot, record, owed, committed_at);
     if (state.predecessor != kNoMember) acknowledgements_.committed(slot, record.batch, committed_at);
+    if (quiet_times_.is_in_use()) quiet_times_.note_commit(key_hashes_of(record));
     applier_.forget_first(state);
   }
   state.committed = std::max(state.committed, sequence);

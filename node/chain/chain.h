@@ -28,6 +28,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "node/chain/membership.h"
+#include "node/chain/quiet_times.h"
 #include "protocol/wire/chain_messages.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/messages.h"
@@ -99,6 +100,9 @@ class Chains {
   // The sender has got replies to its writes below this number. Returns whether more is known to be committed now: an
   // acknowledgement would have told it later.
   bool learn_answered(Slot slot, Incarnation sender, uint64_t answered_below);
+  // For how long the key has had its committed value [quiet-snapshot]. A write whose sender has got the reply does not
+  // count, because that sender's read began afterwards. REQUIRES: rests_on() is 0 for the key.
+  [[nodiscard]] Micros quiet_time(Slot slot, uint64_t key_hash, Incarnation sender, uint64_t answered_below);
   // Somebody waits until this record is committed [lazy-acks].
   void want_commit(Slot slot, Sequence sequence) { acknowledgements_.want(slot, sequence); }
   // Whether the slot's next record may have a LocalRecord::value. The log and the learners need the ops in one piece.
@@ -150,6 +154,7 @@ class Chains {
   [[nodiscard]] const DeduplicationTables& senders() const { return senders_; }
   [[nodiscard]] Acknowledgements& acknowledgements() { return acknowledgements_; }
   [[nodiscard]] const Acknowledgements& acknowledgements() const { return acknowledgements_; }
+  [[nodiscard]] QuietTimes& quiet_times() { return quiet_times_; }
   [[nodiscard]] const CopySource& copies() const { return copies_; }
   [[nodiscard]] Mailboxes& mailboxes() { return applier_.mailboxes(); }
   [[nodiscard]] const Mailboxes& mailboxes() const { return applier_.mailboxes(); }
@@ -207,6 +212,7 @@ class Chains {
   CopySource copies_{observer_, backlog_, applier_.mailboxes()};
   Learner learner_{slots_, senders_, applier_};
   Outgoing out_;
+  QuietTimes quiet_times_;
   Membership membership_{observer_, slots_, senders_, applier_, acknowledgements_, copies_, learner_, out_};
   struct ReadRecord {
     protocol::RecordHead head;

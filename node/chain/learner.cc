@@ -11,7 +11,7 @@ void Learner::follow(const ring::Table& table, MemberId self) {
   learned_due_ = learned_due_ || learns();  // learned() names the table
   ranges_.clear();
   rescues_ = false;
-  has_one_slot_ = table.placement().has_one_slot();
+  has_home_ = table.placement().has_home();
   const auto leaves = [&](MemberId id) {
     const protocol::TableMember* const member = table.member(id);
     return id != self && member != nullptr && member->state == protocol::MemberState::leaving;

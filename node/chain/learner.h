@@ -30,8 +30,8 @@ class Learner {
   [[nodiscard]] bool learns() const { return learning_slots_ > 0; }
   // Whether the newest table has slots that only leaving members hold, and this one is not among them.
   [[nodiscard]] bool rescues() const { return rescues_; }
-  // Whether it learns the slot that has all keys of the cluster [one-slot].
-  [[nodiscard]] bool learns_all_keys() const { return has_one_slot_ && slots_[protocol::kUnshardedSlot].learning; }
+  // Whether it learns the home, which may fill a node [whole-copy-fits].
+  [[nodiscard]] bool learns_home() const { return has_home_ && slots_[protocol::kHomeSlot].learning; }
 
   // Asks the sources for the slots that this member is to learn. Call it with every heartbeat.
   void ask() { asks_ = learns(); }
@@ -125,7 +125,7 @@ class Learner {
   bool asks_ = false;
   bool offers_all_ = false;
   bool rescues_ = false;
-  bool has_one_slot_ = false;
+  bool has_home_ = false;
   Room room_ = Room::enough;
 };
 

@@ -106,7 +106,7 @@ void ChannelBroker::know(ConnId link, const protocol::Listeners& told, Incarnati
 // The records that have to be committed before the listeners are in force. Nobody broadcasts the changes that were
 // made before a prefix came, so no read may miss them afterwards [broadcast-after-commit].
 std::vector<ChannelBroker::Record> ChannelBroker::needs_of(const protocol::Listeners& told, bool ends_parts) {
-  std::vector<Record> needs = {{protocol::kUnshardedSlot, published_after_}};
+  std::vector<Record> needs = {{protocol::kHomeSlot, published_after_}};
   const auto is_prefix = [](const auto& name) { return name.kind == ChannelKind::prefix && name.clients > 0; };
   if (!own_slot() || !(ends_parts ? listeners_.any_prefix() : std::ranges::any_of(told.names, is_prefix))) return needs;
   Chains& chains = store_.chains();
@@ -193,7 +193,7 @@ void ChannelBroker::publish(const Execution& request) {
   const Listeners::Audience audience = this->audience(kind, channel);
   std::string reply = concat(':', audience.clients, "\r\n");
   // [messages-in-line]. This does not depend on the rules, because the router may have others.
-  const bool is_in_line = request.slot == protocol::kUnshardedSlot && request.number != 0;
+  const bool is_in_line = request.slot == protocol::kHomeSlot && request.number != 0;
   const Sequence needs = is_in_line ? store_.chains().rests_on(request.slot, {}) : 0;
   if (needs != 0) published_after_ = needs;
   if (audience.processes.empty()) return store_.committer.answer(request, needs, std::move(reply));

@@ -126,7 +126,7 @@ class ChannelBroker final : public engine::Audience, public KeyObserver {
   ChannelLeases leases_;
   bool is_overfull_ = false;  // of listeners, and their processes were told so
   std::vector<Known> known_;  // those of one link in their order
-  // The last record of kUnshardedSlot that was uncommitted when a message was published there [messages-in-line].
+  // The last record of kHomeSlot that was uncommitted when a message was published there [messages-in-line].
   Sequence published_after_ = 0;
   // The same as Known::needs, by version of the own listeners.
   std::deque<std::pair<uint64_t, std::vector<Record>>> own_needs_;

@@ -17,13 +17,15 @@ namespace chainring::node {
 
 struct MovedKeysGate {
   // A part has the keys that would share a slot with sharding. So the holders of different locks need not all be gone
-  // at the same moment.
+  // at the same moment. The parts of the home are numbered from kSlotCount on.
   [[nodiscard]] static Slot part_of(const protocol::Placement& placement, Slot slot, std::string_view key) {
-    return placement.is_unsharded() ? protocol::slot_of(key) : slot;
+    const bool is_home = placement.has_home() && slot == protocol::kHomeSlot;
+    return is_home ? static_cast<Slot>(kSlotCount + protocol::slot_of(key)) : slot;
   }
+  [[nodiscard]] static Slot slot_of_part(Slot part) { return part >= kSlotCount ? protocol::kHomeSlot : part; }
 
-  std::bitset<kSlotCount> closed;  // by slot
-  std::bitset<kSlotCount> open;    // by part
+  std::bitset<kSlotCount> closed;            // by slot
+  std::bitset<size_t{2} * kSlotCount> open;  // by part
   // The search of a large slot takes seconds. So a stored key opens its part when it is used, and is noted here by
   // part.
   std::function<bool(Slot, std::string_view)> is_stored;  // REQUIRES: set when a slot is closed

@@ -17,10 +17,6 @@ bool may_create_moved_key(const MovedKeysCheck::Keys& keys, Slot slot) {
   return keys.locks.any(slot) && keys.gate.passed.contains(slot);
 }
 
-Slot slot_of_part(const MovedKeysCheck::Keys& keys, Slot part) {
-  return keys.placement.is_unsharded() ? protocol::kUnshardedSlot : part;
-}
-
 // Whether a crash may bring the slot back from a log without an operator. The node of such a log raises the cut number.
 bool may_start_from_log(const ring::Table& table, Slot slot) {
   return count_logs(table, slot, protocol::LogState::counts) > 0 ||
@@ -62,20 +58,21 @@ void MovedKeysCheck::work(const Keys& keys, size_t keys_max, Micros now) {
   keys.gate.is_stored = [&database = keys.database](Slot slot, std::string_view key) {
     return is_in_any_database(database, slot, key);
   };
-  for (const auto& [part, key] : std::exchange(keys.gate.used, {})) hold(keys, slot_of_part(keys, part), key, now);
+  for (const auto& [part, key] : std::exchange(keys.gate.used, {}))
+    hold(keys, MovedKeysGate::slot_of_part(part), key, now);
   check_held(keys, now);
   for (size_t left = keys_max; has_work_ && slot_ < kSlotCount; ++slot_) {
     const auto slot = static_cast<Slot>(slot_);
     if (!keys.chains.heads(slot, 0) || is_checked(slot, keys.chains.epoch(slot))) continue;
     const bool has_begun = cursor_of_ == std::pair{slot, keys.chains.epoch(slot)};
-    if (has_holders(keys, slot) && !has_begun && !reclosed_[slot]) continue;
+    if (has_holders(slot) && !has_begun && !reclosed_[slot]) continue;
     if (left == 0 || !walk(keys, slot, left, now)) return;
   }
   due_ |= std::exchange(has_work_, false);
 }
 
-bool MovedKeysCheck::has_holders(const Keys& keys, Slot slot) const {
-  return keys.placement.is_unsharded() ? slot == protocol::kUnshardedSlot && !held_.empty() : held_.contains(slot);
+bool MovedKeysCheck::has_holders(Slot slot) const {
+  return held_.contains(slot) || (slot == protocol::kHomeSlot && held_.lower_bound(kSlotCount) != held_.end());
 }
 
 void MovedKeysCheck::hold(const Keys& keys, Slot slot, std::string_view key, Micros now) {
@@ -105,7 +102,7 @@ bool MovedKeysCheck::walk(const Keys& keys, Slot slot, size_t& keys_left, Micros
   keys_left -= std::min(keys_left, 1 + keys.database.walk(slot, cursor_, keys_left, look));
   if (cursor_.at_end()) for_each_locked_key(keys.database, slot, look);  // [pinned-keys]
   if (may_create_moved_key(keys, slot)) hold(keys, slot, keys.gate.passed.at(slot), now);
-  const bool is_held = has_holders(keys, slot);
+  const bool is_held = has_holders(slot);
   if (is_held &&
       (moves_data || held_.size() > kHeldSlotsMax || now - checked_[slot].held_since >= protocol::kHoldersWait)) {
     refuse();
@@ -122,7 +119,7 @@ bool MovedKeysCheck::walk(const Keys& keys, Slot slot, size_t& keys_left, Micros
 void MovedKeysCheck::check_held(const Keys& keys, Micros now) {
   std::erase_if(held_, [&](const auto& one) {
     const auto& [part, key] = one;
-    const Slot slot = slot_of_part(keys, part);
+    const Slot slot = MovedKeysGate::slot_of_part(part);
     if (keys.chains.heads(slot, 0) &&
         (is_in_any_database(keys.database, slot, key) || may_create_moved_key(keys, slot)))
       return false;
@@ -133,7 +130,7 @@ void MovedKeysCheck::check_held(const Keys& keys, Micros now) {
     return true;
   });
   const auto is_overdue = [&](const auto& one) {
-    return now - checked_[slot_of_part(keys, one.first)].held_since >= protocol::kHoldersWait;
+    return now - checked_[MovedKeysGate::slot_of_part(one.first)].held_since >= protocol::kHoldersWait;
   };
   if (std::ranges::any_of(held_, is_overdue)) refuse();
 }

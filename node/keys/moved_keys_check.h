@@ -80,7 +80,7 @@ class MovedKeysCheck {
   // Returns whether the slot's walk has ended. It takes its work from `keys_left`.
   [[nodiscard]] bool walk(const Keys& keys, Slot slot, size_t& keys_left, Micros now);
   void check_held(const Keys& keys, Micros now);
-  [[nodiscard]] bool has_holders(const Keys& keys, Slot slot) const;
+  [[nodiscard]] bool has_holders(Slot slot) const;
   void hold(const Keys& keys, Slot slot, std::string_view key, Micros now);
   void refuse();
 

@@ -120,10 +120,13 @@ void ClusterCommands::answer(const session::ClientRequest& request) {
       }
       break;
     case CommandId::cluster_slots:
+      store_.direct_use |= protocol::kWasAskedForSlots;
       return clients_.complete(request.ticket, topology_.slots(request.resp));
     case CommandId::cluster_shards:
+      store_.direct_use |= protocol::kWasAskedForSlots;
       return clients_.complete(request.ticket, topology_.shards(request.resp));
     case CommandId::cluster_nodes:
+      store_.direct_use |= protocol::kWasAskedForSlots;
       reply.verbatim(topology_.nodes());
       break;
     case CommandId::cluster_info:

@@ -121,7 +121,7 @@ void ClusterView::show(const ring::Table& table, const TableMember& self) {
   protocol::TableRange whole;
   // Clients compute the slots of keys by themselves, so every slot has to lead to the one that has the keys.
   if (table.placement().is_unsharded() && table.has_ranges()) {
-    whole = table.range(protocol::kUnshardedSlot);
+    whole = table.range(protocol::kHomeSlot);
     whole.last = kSlotCount - 1;
     ranges = {&whole, 1};
   }

@@ -193,7 +193,7 @@ session::CommandPlacement DirectClients::locate(const protocol::CommandSpec& com
 
 // For commands without keys: a slot that this node heads; any slot when it heads none.
 Slot DirectClients::own_slot() const {
-  if (view_.table.placement().is_unsharded()) return protocol::kUnshardedSlot;
+  if (view_.table.placement().is_unsharded()) return protocol::kHomeSlot;
   for (Slot slot = 0; slot < kSlotCount; ++slot) {
     if (store_.chains().heads(slot, 0)) return slot;
   }
@@ -228,7 +228,7 @@ std::string DirectClients::redirection(Slot slot, const protocol::CommandSpec* c
   if (head.id == view_.self || head.state == protocol::MemberState::absent) return {};
   if (head.state == protocol::MemberState::gone) return std::string(protocol::errors::kClusterDown);
   // Some libraries update only the named slot, and then look the key's slot up again.
-  if (view_.table.placement().is_unsharded() && command != nullptr) {
+  if (view_.table.placement().has_home() && command != nullptr) {
     key_positions_.clear();
     protocol::key_positions(*command, args, key_positions_);
     if (!key_positions_.empty()) slot = protocol::slot_of(args[key_positions_.front()]);
@@ -246,10 +246,8 @@ bool DirectClients::redirect(const Request& request) {
 // At each try, since the placement rules may have changed. Returns false when it has none, and is dealt with.
 bool DirectClients::find_slot(Request& request) {
   if (protocol::publishes(*request.command)) {
-    const bool heads_keys =
-        view_.table.placement().is_unsharded() && store_.chains().heads(protocol::kUnshardedSlot, 0);
-    request.slot =
-        heads_keys ? protocol::kUnshardedSlot : channels_.own_slot().value_or(protocol::slot_of(request.args[1]));
+    const bool heads_keys = view_.table.placement().has_home() && store_.chains().heads(protocol::kHomeSlot, 0);
+    request.slot = heads_keys ? protocol::kHomeSlot : channels_.own_slot().value_or(protocol::slot_of(request.args[1]));
     return true;
   }
   const session::CommandPlacement found = locate(*request.command, request.args);
@@ -257,6 +255,7 @@ bool DirectClients::find_slot(Request& request) {
     refuse(request, found.refusal);
     return false;
   }
+  if (!found.anywhere) store_.direct_use |= protocol::kServesDirectKeys;
   if (*found.place == kLocks) {
     session::ClientRequest forwarded{request.to.ticket, request.command,    request.args, request.payload, request.db,
                                      request.resp,      request.to.came_at, false,        written_};

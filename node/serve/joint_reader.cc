@@ -130,6 +130,7 @@ void JointReader::expect_elements(size_t elements) {
 
 void JointReader::read_legs(std::string_view requests, uint8_t db) {
   answer_.has_declined = false;
+  quiet_ = (flags_ & protocol::SlotsRequest::kWantsQuiet) != 0 ? UINT32_MAX : 0;
   for (std::span<const OfSlot> slots = joint_.slots; !slots.empty();) {
     batch_.clear();
     for (size_t left = slots.size(); left > 0 && !requests.empty(); --left) {
@@ -148,6 +149,7 @@ void JointReader::read_legs(std::string_view requests, uint8_t db) {
     for (size_t i = 0; i < legs.size(); ++i) read_leg(legs[i], slots[i]);
     slots = slots.subspan(legs.size());
   }
+  if ((flags_ & protocol::SlotsRequest::kWantsQuiet) != 0) ByteWriter{body_}.varint(static_cast<uint64_t>(quiet_));
 }
 
 void JointReader::read_leg(const session::ParsedRequest& leg, const OfSlot& of) {
@@ -157,6 +159,7 @@ void JointReader::read_leg(const session::ParsedRequest& leg, const OfSlot& of) 
   reply_.clear();
   lent_bytes_ = 0;
   if (find_keys(leg, {&of, 1}) && run(*leg.command, leg.args, keys_)) {
+    for (size_t i = 0; i < keys_.size() && quiet_ > 0; ++i) quiet_ = std::min(quiet_, quiet_time(keys_[i]));
     answer_.command = leg.command->id;
     store_.statistics.note(of.slot, leg.command->id, leg.bytes.size(), reply_.size() + lent_bytes_);
   } else {
@@ -252,6 +255,12 @@ bool JointReader::is_settled(const Key& key) {
   const engine::Database& database = *store_.database();
   return database.earliest_deadline() > expiring_until_ ||
          database.deadline_of(key.of.slot, key.name, key.db) > expiring_until_;
+}
+
+// A key that moves may have been changed in its previous slot, where this member does not see it [quiet-snapshot].
+Micros JointReader::quiet_time(const Key& key) {
+  if (store_.rules().placement.moves(key.name)) return 0;
+  return store_.chains().quiet_time(key.of.slot, key.hash, sender_, key.of.answered_below);
 }
 
 // A read that has to be repeated elsewhere counts neither as a hit nor as a miss.

@@ -66,6 +66,7 @@ class JointReader final : private engine::Pacer {
   [[nodiscard]] bool add_key(Key key, std::span<const OfSlot> slots);
   [[nodiscard]] bool serves(const OfSlot& of) const;
   [[nodiscard]] bool is_settled(const Key& key);
+  [[nodiscard]] Micros quiet_time(const Key& key);  // REQUIRES: is_settled(key)
   // These append the reply to *out_. They return false if a command takes too long, or cannot run here.
   [[nodiscard]] bool run_all(const session::LocalRead& read);
   [[nodiscard]] bool run(const protocol::CommandSpec& command, Args args, std::span<const Key> keys);
@@ -83,6 +84,7 @@ class JointReader final : private engine::Pacer {
   Incarnation sender_ = 0;
   engine::ExecContext context_;
   Millis expiring_until_ = 0;  // only its head may read a key that expires by then [head-expires]
+  Micros quiet_ = 0;           // the least quiet_time() of the keys, if the router wants it
   size_t elements_ = 0;
   std::string* out_ = nullptr;
   size_t out_begin_ = 0;

@@ -103,11 +103,12 @@ class RequestScheduler {
   void park(Request& request, Wait wait);
   void end_wait(const Parked& parked);
   [[nodiscard]] Parked* find_suspended(const Destination& to);
-  // Over many slots a router gets an answer for those that are idle, and asks again for the others. It waits for a slot
-  // that has all keys, which may be busy again at each retry.
+  // Over many slots a router gets an answer for those that are idle, and asks again for the others. It waits for the
+  // home, which may be busy again at each retry.
   [[nodiscard]] [[gnu::always_inline]] bool is_busy(const Request& request) const {
     if (request.slot != protocol::kNoSlot) return store_.busy.contains(request.slot);
-    return store_.busy.any() && (request.is_direct() || view_.table.placement().has_one_slot());
+    return store_.busy.any() &&
+           (request.is_direct() || (view_.table.placement().has_home() && store_.busy.contains(protocol::kHomeSlot)));
   }
   [[nodiscard]] bool has_room(const Request& request) const;
   [[nodiscard]] bool needs_receipt(const Request& request) const;

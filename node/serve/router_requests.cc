@@ -409,6 +409,7 @@ void RouterRequests::skip_joint_read(ConnId link, const protocol::SlotsRequest& 
   } else if (std::string_view legs; protocol::split_payload(body, joint, legs)) {
     for (size_t left = std::min(joint.slots.size(), protocol::kJointReadSlotsMax); left > 0; --left)
       ByteWriter{replies}(error);
+    if ((head.flags & protocol::SlotsRequest::kWantsQuiet) != 0) ByteWriter{replies}.varint(UINT32_MAX);
   }
   reply_frames_.send(link, protocol::FrameType::slots_reply, protocol::SlotsReply{head.id, {}}, replies);
 }

@@ -234,7 +234,7 @@ MemoryLimit::Loading::~Loading() {
 // A cache that was switched to noeviction is fuller than that policy lets a member become. A copy of it also needs
 // dictionaries from each of its sources [compressed-repairs]. A chain of one member fills all of maxmemory too.
 uint64_t MemoryLimit::allowance_for_copies() const {
-  if (evicts() || (saved_bytes() == 0 && !chains_.learner().learns_all_keys())) return 0;
+  if (evicts() || (saved_bytes() == 0 && !chains_.learner().learns_home())) return 0;
   return database_->store().reshaper().memory_bytes() + max_ / kNearLimitParts;
 }
 
@@ -303,11 +303,11 @@ void MemoryLimit::check_stages(uint64_t bytes, uint64_t lasting, Micros now) {
   told.set_near_limit(is_near_limit(lasting, max_, told.near_limit()));
   const uint64_t allowance = max_ == 0 ? 0 : allowance_for_copies();
   const bool rescues = allowance > 0 || (max_ != 0 && lacks_former_slots(bytes)) || chains_.learner().rescues() ||
-                       chains_.learner().returns() || chains_.learner().learns_all_keys();
+                       chains_.learner().returns() || chains_.learner().learns_home();
   const bool can_make_room = chains_.learner().has_outdated();
   room_ = copy_room_.update(can_make_room ? std::min(bytes, target()) : bytes, max_, now, rescues, allowance);
-  // There are no other keys for whose writes the leader would have to keep memory free [whole-copy-fits].
-  if (room_ == protocol::CopyRoom::own && chains_.learner().learns_all_keys()) room_ = protocol::CopyRoom::any;
+  // The leader cannot give this node a part of the home [whole-copy-fits].
+  if (room_ == protocol::CopyRoom::own && chains_.learner().learns_home()) room_ = protocol::CopyRoom::any;
   if (room_ != protocol::CopyRoom::none) return chains_.learner().set_room(Learner::Room::enough);
   const bool complete_fit = rescues || chains_.learner().has_room() || !is_near_limit(lasting, max_, false);
   chains_.learner().set_room(complete_fit ? Learner::Room::for_complete : Learner::Room::none);

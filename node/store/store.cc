@@ -90,6 +90,7 @@ Status Store::apply_table(const ring::Table& table, MemberId self, uint64_t leas
   arrivals.follow(table.era());
   fallback_audit.follow(table, self);
   executions.abort_changed(table, self);
+  chains_.quiet_times().note_all();  // an activation commits records, and brings slots from other members
   Status applied = chains_.membership().apply_table(table, self, lease_number);
   read_hints.follow(table, self);
   if (!chains_.learner().learns()) database_->store().reshaper().received().forget_members();

@@ -204,6 +204,7 @@ class Store final : private ChainObserver {
   SlotStatistics statistics;
   // The work of the last requests that their size does not show, in bytes. Their link takes it [fan-out-yields].
   size_t unseen_cost = 0;
+  uint8_t direct_use = 0;  // the protocol::NodeTrait bits that say what direct clients have done so far
   ExpiryStop expiry_stop;
   Watches watches{database_, chains_, rules_};
   BlockingCommands blocking{database_};

@@ -108,7 +108,7 @@ class Attempt {
   void note_all_slots() { known_->all_slots = true; }
   // Whether the leader's own slot has all keys. They stay there while this attempt claims the whole slot [one-redis].
   [[nodiscard]] bool is_in_only_slot() const {
-    return id_.home == protocol::kUnshardedSlot && view_.table.placement().keeps_one_slot();
+    return id_.home == protocol::kHomeSlot && view_.table.placement().keeps_one_slot();
   }
   [[nodiscard]] KnownKeys& known() { return *known_; }  // of the member for which it acts
   // Locks the keys of the marks before any step.

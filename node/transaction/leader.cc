@@ -142,6 +142,14 @@ bool TransactionLeader::is_full_for(size_t bytes) const {
   return bytes >= kHeavyBytesMin && running_.size() > 1 && request_bytes_ > store_.memory.queue_bytes_max();
 }
 
+bool TransactionLeader::awaits_still_ring() const {
+  const Micros since = view_.now.mono - rule_for(Cause::change).patience(view_.request_timeout());
+  return std::ranges::any_of(running_, [since](const auto& one) {
+    const Running& running = one.second;
+    return running.known.all_slots && running.interrupted_at != kNever && running.interrupted_at > since;
+  });
+}
+
 bool TransactionLeader::leads_write(Slot home) const {
   const auto first = writes_.lower_bound({home, 0, 0});
   return first != writes_.end() && first->second->requested.slot == home;
@@ -376,6 +384,8 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
     answer(running, std::move(null));
     return forget(running);
   }
+  if (!is_conflict && failure.cause != Cause::log)
+    running.interrupted_at = std::min(running.interrupted_at, view_.now.mono);
   if (met_lock && running.is_sweep_of_several_keys()) running.keep_half_of_keys();
   if (!is_conflict || running.conflicts >= kGroupConflictsMax) set_aside(running);
   if (rule_for(failure.cause).kind != WaitKind::outage) running.waiting.end(WaitKind::outage);

@@ -92,6 +92,9 @@ class TransactionLeader {
   [[nodiscard]] Micros next_tick() const;
 
   [[nodiscard]] size_t under_way() const { return running_.size(); }
+  // Whether a change has interrupted a transaction on all slots, which the next barrier would do again. That ends when
+  // the transaction would have to give up [flush-holds-moves].
+  [[nodiscard]] bool awaits_still_ring() const;
   // Whether an undecided transaction of this home may write.
   [[nodiscard]] bool leads_write(Slot home) const;
   [[nodiscard]] const Counts& counts() const { return counts_; }

@@ -33,15 +33,16 @@ struct LedTransaction {
   uint64_t users_revision = 0;  // of this node's list of users, when the request was admitted
   uint64_t seed = 0;
   KnownKeys known;
-  RunTimes times;           // of all its attempts
-  bool may_join = false;    // it may commit together with others
-  std::vector<Key> named;   // by its commands, if it may join
-  size_t conflicts = 0;     // how often it has met a locked key, or one that expired
-  bool given_up = false;    // by its sender, which has written again since
-  bool fails_fast = false;  // see WaitRule::fails_followers
-  Waiting waiting;          // only TransactionLeader::wait() begins a wait
-  Micros begins_at = 0;     // of its next attempt, at the earliest
-  Micros tells_at = 0;      // when its sender is told next that it is in flight
+  RunTimes times;                  // of all its attempts
+  bool may_join = false;           // it may commit together with others
+  std::vector<Key> named;          // by its commands, if it may join
+  size_t conflicts = 0;            // how often it has met a locked key, or one that expired
+  bool given_up = false;           // by its sender, which has written again since
+  bool fails_fast = false;         // see WaitRule::fails_followers
+  Waiting waiting;                 // only TransactionLeader::wait() begins a wait
+  Micros begins_at = 0;            // of its next attempt, at the earliest
+  Micros interrupted_at = kNever;  // when a change of the cluster first ended one of its attempts
+  Micros tells_at = 0;             // when its sender is told next that it is in flight
 
   // The bytes that it has in flight during an attempt, with the reply for which its router has reserved room.
   [[nodiscard]] size_t weight() const {

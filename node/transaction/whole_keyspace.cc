@@ -56,7 +56,7 @@ class KeyspaceWalk {
   }
 
   [[nodiscard]] uint64_t without_empty_slots(uint64_t cursor) const {
-    return has_one_slot_ && cursor >> engine::kPositionBits != protocol::kUnshardedSlot
+    return has_one_slot_ && cursor >> engine::kPositionBits != protocol::kHomeSlot
                ? std::max(cursor, engine::kLockCursorsBegin)
                : cursor;
   }
@@ -384,7 +384,7 @@ DatabaseSet spared_databases(const protocol::QueuedCommand& command) {
 std::string run_on_keyspace(const PlannedCommand& command) {
   if (command.attempt.is_in_only_slot() && command.spec.id != CommandId::info && !protocol::may_write(command.spec)) {
     command.attempt.note_all_slots();
-    command.attempt.post(command.step(Kind::lock_all, protocol::kUnshardedSlot, {}));
+    command.attempt.post(command.step(Kind::lock_all, protocol::kHomeSlot, {}));
   }
   switch (command.spec.id) {
     case CommandId::keys:

@@ -218,7 +218,7 @@ monitoring:
   cluster: ""
 
 # Further settings of all roles, by their names in docs/settings.md, such as `log-format: json`.
-# `sharding: false` keeps the keys of a new cluster in one slot until it grows: see docs/operations/resharding.md.
+# With `sharding: false`, a new cluster spreads only the keys that fill the memory: see docs/operations/growing.md.
 # A list may be a YAML list, as in `lock-prefixes: ["lock:", "mutex:"]`.
 settings: {}
 

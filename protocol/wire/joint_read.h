@@ -7,6 +7,8 @@
 //   the SlotsReply is the reply to it, or is empty if the node declines.
 // - Otherwise one RESP request follows for each slot. The body of the SlotsReply has a string (base/bytes.h) for each,
 //   which is its reply. The node has declined the requests whose strings are empty or missing.
+//   With SlotsRequest::kWantsQuiet, a varint follows the last string. It says for how many microseconds none of the
+//   keys has changed [quiet-snapshot].
 //
 // Thread-safety: plain values.
 #pragma once

@@ -127,6 +127,30 @@ struct StoredBytes {
   void fields(auto& a) { a(all, evictable, usable, kept, plain, kept_max, largest, has_kept_copies); }
 };
 
+// The kinds of keys that fill the home, or a cluster without one [spread-by-size].
+struct HomeCensus {
+  static constexpr size_t kKindsMax = 24;
+  static constexpr uint32_t kWhole = 1'000'000;
+  struct Kind {
+    std::string pattern;           // of a spread rule, without its mark
+    uint32_t keys = 0, bytes = 0;  // in parts of kWhole of those that were counted; no key counts for two kinds
+    bool has_collections = false;  // [collections-by-consent]
+    void fields(auto& a) { a(pattern, keys, bytes, has_collections); }
+  };
+  uint64_t number = 0;           // Grant::wanted_census
+  std::vector<Kind> kinds = {};  // the largest first
+  void fields(auto& a) { a(number, kinds); }
+};
+
+// Bits of NodeLoad::traits.
+enum NodeTrait : uint8_t {
+  kSpreadsNothing = 1U << 0,    // it has auto-spread no
+  kMayEvictAll = 1U << 1,       // by its policy and its evict-only [pure-cache]
+  kWasAskedForSlots = 1U << 2,  // a client has asked it for the cluster's layout [cluster-clients-spread]
+  kServesDirectKeys = 1U << 3,  // a client has used a key without a router
+  kAwaitsStillRing = 1U << 4,   // a change of chains has interrupted a transaction on all slots [flush-holds-moves]
+};
+
 // At most a second old.
 struct NodeLoad {
   uint64_t keys = 0;        // in the slots that it heads
@@ -157,11 +181,18 @@ struct NodeLoad {
   std::optional<std::string> evict_only = {};  // the node's own value [kept-agreed]; nullopt: it is not reported
   // Only large protected keys, or those that evict-only names, can be evicted [locks-outlast-values].
   bool spares_locks = false;
+  uint64_t held_keys = 0;                 // in all its slots
+  uint8_t traits = 0;                     // of NodeTrait
+  std::optional<HomeCensus> census = {};  // only while the leader wants it
   void fields(auto& a) {
     a(keys, memory, memory_max, refuses_writes, requests, busy_us, hot_slots, writes, hits, misses, evictions,
       fitting_max, protected_keys, protected_bytes, evicts, repeated_acquires, rule_candidates, workers);
     a(curve, overload, problems, bytes, stored, large_slot, evict_only, spares_locks);
+    if (a.version() < kGrowthVersion) return;
+    varint_field(a, held_keys);
+    a(traits, census);
   }
+  [[nodiscard]] bool has(NodeTrait trait) const { return (traits & trait) != 0; }
   void report(Problem problem, uint64_t figure);
   [[nodiscard]] std::optional<uint64_t> figure_of(Problem problem) const;  // nullopt: it is not reported
 };

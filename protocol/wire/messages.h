@@ -159,9 +159,11 @@ struct Grant {
   bool wants_logs = false;  // the node is to survey the logs of earlier processes, and to report them
   Readiness readiness = {};
   bool makes_room_first = false;  // the node may remove its outdated logs, if they fill its disk [superseded-logs-go]
-  std::optional<BackupNews> backups = {};  // only for a router that knows less
+  std::optional<BackupNews> backups = {};      // only for a router that knows less
+  std::optional<uint64_t> wanted_census = {};  // the node is to make a HomeCensus with this number, and to report it
   void fields(auto& a) {
     a(member, sent_at, lease_us, wall_ms, generation, wants_logs, readiness, makes_room_first, backups);
+    if (a.version() >= kGrowthVersion) a(wanted_census);
   }
 };
 
@@ -410,9 +412,10 @@ struct NodeState {
 // A command for many slots at once [slot-coverage]: DBSIZE, KEYS, RANDOMKEY, FLUSHALL, or a step of SCAN. The command's
 // bytes follow.
 struct SlotsRequest {
-  static constexpr uint16_t kHasEra = kRequestAddressed;  // a flag that has no other use in this message
-  static constexpr uint16_t kHasPage = kRequestWaits;     // the same
-  static constexpr uint16_t kHasRoom = kRequestResent;    // the same, from kGrowthVersion on
+  static constexpr uint16_t kHasEra = kRequestAddressed;        // a flag that has no other use in this message
+  static constexpr uint16_t kHasPage = kRequestWaits;           // the same
+  static constexpr uint16_t kHasRoom = kRequestResent;          // the same, from kGrowthVersion on
+  static constexpr uint16_t kWantsQuiet = kRequestHeadAnswers;  // the same; see protocol/wire/joint_read.h
   uint64_t id = 0;
   uint8_t db = 0;
   uint16_t flags = 0;

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/release.h"
 #include "base/time.h"
 
 namespace chainring::protocol {
@@ -23,7 +24,11 @@ struct ListedRouter {
   uint16_t port = 0;
   uint16_t sentinel_port = 0;  // 0: it has none
   State state = State::healthy;
-  void fields(auto& a) { a(host, port, sentinel_port, state); }
+  bool is_preferred = false;  // its host holds the home, and it is not overloaded [clients-near-home]
+  void fields(auto& a) {
+    a(host, port, sentinel_port, state);
+    if (a.version() >= kGrowthVersion) a(is_preferred);
+  }
   friend bool operator==(const ListedRouter&, const ListedRouter&) = default;
 };
 

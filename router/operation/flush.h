@@ -1,13 +1,15 @@
-// FLUSHALL, FLUSHDB and SWAPDB: one write to every slot. Each has a number like any other write, so that none runs
-// twice [run-once, slot-coverage]. Not atomic. Locks are not deleted.
+// FLUSHALL, FLUSHDB and SWAPDB in a cluster with keys in several slots. Locks are not deleted.
 //
-// A key that moves could escape to a slot that is flushed already. So during a move, the command is one transaction
-// over all slots instead [move-waits-for-visits].
+// The command is one transaction over all slots. If split-commands lists it, or if the nodes lack the memory for that
+// transaction, it is one write to every slot instead. Each of these has a number like any other write, so that none
+// runs twice [run-once, slot-coverage]. A key that moves could escape to a slot that is flushed already, so the command
+// is never split during a move [move-waits-for-visits].
 //
 // Thread-safety: none.
 #pragma once
 
 #include "router/operation/lone_request.h"
+#include "router/transaction/split_commands.h"
 
 namespace chainring::router {
 
@@ -15,19 +17,28 @@ class Flush final : public Operation {
  public:
   static constexpr uint32_t kSlotsOut = 1024;  // slots whose write is in flight at once
 
-  Flush(Services& services, const session::ClientRequest& request, Micros deadline)
-      : Operation(services, request, deadline), bytes_(request.bytes) {}
+  Flush(Services& services, const session::ClientRequest& request, Micros deadline, bool is_split)
+      : Operation(services, request, deadline), bytes_(request.bytes), is_split_(is_split) {}
 
   void start(Micros now) override {
-    era_ = services_.table.era();
-    const protocol::Placement& placement = services_.table.placement();
-    if (placement.changing() && !placement.holds_keys_back()) return start_transaction(now);
-    while (next_ < kSlotsOut) submit_next(now);
+    timeout_ = deadline_ - now;
+    if (is_split_ && can_split()) return start_writes(now);
+    start_transaction(now);
   }
 
  private:
+  [[nodiscard]] bool can_split() const {
+    const protocol::Placement& placement = services_.table.placement();
+    return next_ == 0 && (!placement.changing() || placement.holds_keys_back());
+  }
+  void start_writes(Micros now) {
+    is_transaction_ = false;
+    era_ = services_.table.era();
+    wait_until(now + timeout_);
+    while (next_ < kSlotsOut) submit_next(now);
+  }
   void leg_ended(uint32_t, Ending ending, std::string_view reply, Micros now) override {
-    if (is_transaction_) return answer(reply);
+    if (is_transaction_) return is_too_large_to_be_atomic(reply) && can_split() ? start_writes(now) : answer(reply);
     ++ended_;
     const bool done = ending == Ending::replied && !reply.starts_with('-');
     if (done) ++flushed_;
@@ -55,7 +66,9 @@ class Flush final : public Operation {
   }
 
   const std::string bytes_;
-  uint64_t era_ = 0;  // at the start
+  const bool is_split_;
+  Micros timeout_ = 0;
+  uint64_t era_ = 0;  // when the writes began
   bool is_transaction_ = false;
   uint32_t next_ = 0;     // the first slot to which no write was sent yet
   uint32_t ended_ = 0;    // slots whose write has ended

@@ -73,7 +73,7 @@ session::Availability::Sight Outages::sight() const {
   const auto works = [this](Place place) { return has_working_head(place); };
   const bool may_have_leases = hears_leader() || links_.transport().version().current() >= kGrowthVersion;
   const bool has_head = table_.has_ranges() && table_.placement().has_one_slot()
-                            ? works(protocol::kUnshardedSlot)
+                            ? works(protocol::kHomeSlot)
                             : std::ranges::any_of(table_.message().ranges, works, &protocol::TableRange::first);
   return {may_have_leases && has_head, hears_leader(), links_.lease()};
 }

@@ -81,8 +81,8 @@ void Rounds::answered(Round& round, ClientLine& line, const Recipient& to, Endin
   LineEntry& queued = member.entry;
   const bool is_visitor = queued.request.place != round.members.front().entry.request.place;
   const bool had_no_effect = ending == Ending::not_run || (ending == Ending::unknown && !queued.writes());
-  queued.must_split =
-      queued.needs == Needs::round && queued.command != nullptr && is_too_large_to_be_atomic(*queued.command, reply);
+  queued.must_split = queued.needs == Needs::round && queued.command != nullptr && can_be_split(*queued.command) &&
+                      is_too_large_to_be_atomic(reply);
   if (queued.must_split) queued.needs = Needs::earlier_sent;
   if (queued.must_split || (is_visitor && (had_no_effect || is_refusal_of_home(queued.command, reply)))) {
     member.withheld = reply;

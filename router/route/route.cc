@@ -102,11 +102,11 @@ void route_by_keys(const CommandSpec& command, Args args, const Placing& placing
 }
 
 // A message goes to the head of the slot that its channel's name has, so that those of one channel keep their order.
-// Without sharding, it keeps its order with the keys too [messages-in-line].
+// With a home, it keeps its order with the keys there too [messages-in-line].
 void route_to_channel(const CommandSpec& command, Args args, const Placing& placing, Plan& plan) {
   plan.keys.clear();
   if (!protocol::publishes(command)) return send_to(kKeylessPlace, plan);
-  const Place place = placing.placement.is_unsharded() ? protocol::kUnshardedSlot : protocol::slot_of(args[1]);
+  const Place place = placing.placement.has_home() ? protocol::kHomeSlot : protocol::slot_of(args[1]);
   plan.keys.push_back({place, 0, 1});
   send_to(place, plan);
 }

@@ -114,10 +114,10 @@ const RouterChoice::Listed* RouterChoice::choose(protocol::HostGroup group) cons
   const uint64_t seed = XXH3_64bits(&group, sizeof group);
   for (const Listed::State state : {Listed::State::healthy, Listed::State::recovering}) {
     const Listed* best = nullptr;
-    uint64_t best_score = 0;
+    std::pair<bool, uint64_t> best_score;
     for (const Listed& router : routers_) {
       if (router.state != state || !is_candidate(router)) continue;
-      const uint64_t score = hash_of_address(router, seed);
+      const std::pair score(router.is_preferred, hash_of_address(router, seed));  // [clients-near-home]
       if (best != nullptr && score <= best_score) continue;
       best = &router;
       best_score = score;

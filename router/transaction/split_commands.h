@@ -19,8 +19,8 @@ inline constexpr size_t kAtomicKeysMax = 65'536;
 }
 
 // Whether the reply says that a limit of transactions has refused the command. It can still run when it is split.
-[[nodiscard]] inline bool is_too_large_to_be_atomic(const protocol::CommandSpec& command, std::string_view reply) {
-  return can_be_split(command) && reply.starts_with('-') && reply.substr(1).starts_with(protocol::kNeedsTooMuchMemory);
+[[nodiscard]] inline bool is_too_large_to_be_atomic(std::string_view reply) {
+  return reply.starts_with('-') && reply.substr(1).starts_with(protocol::kNeedsTooMuchMemory);
 }
 
 // Whether the command has too many keys or bytes to be routed in one event-loop iteration [splits-yield].
@@ -31,11 +31,15 @@ inline constexpr size_t kAtomicKeysMax = 65'536;
   return args - 1 > keys_max * step && (args - 1) % step == 0;
 }
 
-// `listed` is the setting split-commands, in which no name is part of another. A command with too many keys or bytes
-// is split, whatever the setting says.
+// `listed` is the setting split-commands, in which no name is part of another.
+[[nodiscard]] inline bool is_listed(std::string_view listed, std::string_view name) {
+  return listed.find(name) != std::string_view::npos;
+}
+
+// A command with too many keys or bytes is split, whatever the setting says.
 [[nodiscard]] inline bool must_be_atomic(const protocol::CommandSpec& command, std::string_view listed, size_t keys,
                                          size_t bytes) {
-  return can_be_split(command) && listed.find(command.name) == std::string_view::npos && keys <= kAtomicKeysMax &&
+  return can_be_split(command) && !is_listed(listed, command.name) && keys <= kAtomicKeysMax &&
          bytes <= protocol::kTransactionBytesMax;
 }
 

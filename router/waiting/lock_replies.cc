@@ -17,7 +17,7 @@ std::optional<LockReplies::Reply> LockReplies::answered(const Recipient& to, std
       const std::string_view args[] = {sharded ? "SPUBLISH" : "PUBLISH", channel, text};
       const uint16_t flags = protocol::request_flags(protocol::RespVersion::resp2, true);
       // The client's later publishers wait for it [publishers-wait].
-      dispatcher_.submit({table_.placement().is_unsharded() ? protocol::kUnshardedSlot : protocol::slot_of(channel),
+      dispatcher_.submit({table_.placement().has_home() ? protocol::kHomeSlot : protocol::slot_of(channel),
                           0,
                           flags,
                           request_bytes(args),

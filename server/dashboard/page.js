@@ -166,7 +166,12 @@ const servedSlots = () => SLOTS - Math.max(ring.counts.unserved, status.stop.sea
 function drawSlots() {
   show(byId('hub'), el('text', {y: -10}, percent(servedSlots() / SLOTS)), el('text', {y: 17}, 'of slots served'));
   const legend = Object.entries({unserved: 'not served', missing: 'short of copies', moving: 'moving'});
-  show(byId('slots'), el('li', {}, `${count(SLOTS)} slots`), legend.map(([kind, text]) =>
+  const {home} = status;
+  show(byId('slots'), el('li', {}, `${count(SLOTS)} slots`),
+    home && el('li', {}, `${bytes(home.bytes)} at home, with ${plural(home.nodes.length, 'copy', 'copies')}`),
+    home && el('li', {}, home.spread_rules === 0 ? 'nothing is spread' :
+      `${bytes(home.spread_bytes)} spread, in ${plural(home.spread_rules, 'kind', 'kinds')} of keys`),
+    home?.has_outgrown && el('li', {}, 'keys are about to be spread'), legend.map(([kind, text]) =>
     ring.counts[kind] > 0 && el('li', {}, el('i', {class: kind}), `${count(ring.counts[kind])} ${text}`)),
   status.members.length > CROWD && el('li', {class: 'faint'}, 'Choose a node below to see its copies among the grey.'));
   const {chain, next} = ring.chainsOf(byId('slot').valueAsNumber);
@@ -214,11 +219,13 @@ const COLUMNS = Object.entries({
     const [level, state, meaning] = stateOf(member);
     return [stated(level, state), small(meaning), isAlive(member) && member.log && small(logText(member))];
   },
-  'Slots': member => [count(member.slots), small(`head of ${count(member.head_slots)}`)],
+  'Slots': member => [count(member.slots), small(`head of ${count(member.head_slots)}`),
+    status.home?.nodes.includes(member.name) && small('holds the home')],
   'Requests/s': (member, load) => [figure('requests', load), lines.chart(member.name, ['requests'], 30).picture],
   'Writes/s': (_, load) => figure('writes', load),
   'p99': (_, load) => [figure('p99', load), load.p99_us > 0 && small('p50 ', figure('p50', load))],
   'Memory': (_, load) => [figure('memory', load), load.memory_bytes >= 0 && small(limitText(load)),
+    load.held_keys > 0 && small(plural(load.held_keys, 'key')),
     load.kept_bytes > 0 && small(figure('kept', load), ' kept')],
   'Hits': (_, load) => figure('hits', load),
   'Evictions/s': (_, load) => figure('evictions', load),

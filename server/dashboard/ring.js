@@ -3,6 +3,7 @@
 
 const SLOTS = 16384;
 const SECTORS = 512;
+const HOME_SECTORS_MIN = 8;
 const COLOURS = 10;
 const OUTER_RADIUS = 184;
 const INNER_RADIUS = 76;
@@ -21,6 +22,14 @@ const letters = number =>
 const labelOf = name => name.length <= LABEL_LENGTH_MAX ? name : letters(numbers.get(name));
 const isAlive = member => member.lease_ms > 0 && member.state !== 'gone' && member.state !== 'absent';
 
+// The home is one slot, but it gets as much of the ring as it has of the bytes.
+function homeSectors({home}) {
+  if (!home) return 0;
+  if (home.spread_rules === 0) return SECTORS;
+  const sectors = Math.round(SECTORS * home.bytes / Math.max(home.bytes + home.spread_bytes, 1));
+  return Math.min(Math.max(sectors, HOME_SECTORS_MIN), SECTORS - HOME_SECTORS_MIN);
+}
+
 class Ring {
   #drawn = '';
   #status = null;
@@ -31,7 +40,7 @@ class Ring {
 
   draw(status, order, chosen) {
     const alive = status.members.filter(isAlive).map(member => member.id);
-    const state = JSON.stringify([status.cluster_id, status.version, order, chosen, alive]);
+    const state = JSON.stringify([status.cluster_id, status.version, order, chosen, alive, homeSectors(status)]);
     if (state === this.#drawn) return;
     this.#drawn = state;
     this.#status = status;
@@ -93,9 +102,11 @@ class Ring {
       }
       at += 3 + length + nextLength;
     }
-    this.#sectors = [];
+    const home = homeSectors(this.#status);
+    this.#sectors = Array(home).fill(0);
+    if (home === SECTORS) return;
     keys.sort().forEach((key, i) => {
-      const sector = Math.floor(i * SECTORS / SLOTS), slot = key - Math.floor(key / SLOTS) * SLOTS;
+      const sector = home + Math.floor(i * (SECTORS - home) / SLOTS), slot = key - Math.floor(key / SLOTS) * SLOTS;
       if (sector === this.#sectors.length || troubles[slot] > troubles[this.#sectors[sector]]) {
         this.#sectors[sector] = slot;
       }

@@ -120,6 +120,11 @@ class Backend {
                                                    std::span<const std::string_view> args) const = 0;
   // Whether the request may be taken up while earlier ones are queued; see Clients::set_queued().
   [[nodiscard]] virtual bool may_follow(const Client& /*client*/, const ParsedRequest& /*request*/) { return false; }
+  // Whether the request has to wait until the earlier ones of its client are answered [joint-order]. The session asks
+  // this after a snapshot, and about reads of several keys, while earlier requests are unanswered.
+  [[nodiscard]] virtual bool waits_for_order(const Client& /*client*/, const ParsedRequest& /*request*/) {
+    return false;
+  }
   // Whether a read of this slot needs no message if it waits for the client's writes in flight [read-after-commit].
   [[nodiscard]] virtual bool reads_after_commit(ClientId /*client*/, Slot /*slot*/) { return false; }
   // Whether the links have room for this request of a heavy client. Otherwise the Backend holds the client.

@@ -70,20 +70,54 @@ void JointReads::add_leg(const Submission& leg, Micros now) {
   kept_bytes_ += sizeof(Part) + leg.bytes.size();
 }
 
-bool JointReads::take_snapshot(const Submission& request, std::span<const Place> slots, Micros now) {
+bool JointReads::take_snapshot(const Submission& request, Snapshot snapshot, Micros now) {
   const ClientId client = request.to.ticket.client;
-  if (slots.empty() || slots.size() > protocol::kJointReadSlotsMax || !admits(request)) {
+  if (snapshot.slots.empty() || snapshot.slots.size() > protocol::kJointReadSlotsMax || !admits(request)) {
     if (!has_snapshots(client)) return false;
     note_change(client);
     fall_back_snapshots(clients_.at(client));
     return false;
   }
   if (dispatcher_.revoked_at_ != 0 && dispatcher_.refuse_at_once(request)) return true;
+  const bool follows_snapshots = has_snapshots(client);
   Read& read = begin_read(request, now);
   read.bytes = request.bytes;
-  for (const Place slot : slots) read.parts.push_back({&read, slot});
+  read.is_loose = snapshot.is_loose;
+  for (const Place slot : snapshot.slots) read.parts.push_back({&read, slot});
+  if (snapshot.pieces) read.pieces = std::make_unique<DividedCommands>(*std::move(snapshot.pieces));
   kept_bytes_ += read.cost() - sizeof(Read);
+  OfClient& own = clients_.at(client);
+  own.strict_snapshots += read.is_loose ? 0 : 1;
+  if (request.alone || !follows_snapshots) own.has_other_requests = !request.alone;
   return true;
+}
+
+// [joint-order]
+bool JointReads::admits_snapshot(ClientId client, std::span<const Place> slots, bool is_loose) {
+  const bool follows_snapshots = has_snapshots(client);
+  if (follows_snapshots && !clients_.at(client).has_other_requests) return true;
+  if (!is_loose || (!follows_snapshots && has_reads(client))) return false;
+  return std::ranges::all_of(slots, [&](Place slot) { return dispatcher_.may_bypass(slot, client, false); });
+}
+
+bool JointReads::lets_pass(ClientId client, Place slot) {
+  OfClient& own = clients_.at(client);
+  if (own.strict_snapshots > 0) return false;
+  for (auto read = own.reads.rbegin(); read != own.reads.rend() && !read->is_counted; ++read) {
+    read->is_counted = true;
+    for (const Part& part : read->parts) ++own.snapshot_slots[part.slot];
+  }
+  if (own.snapshot_slots.contains(slot)) return false;
+  own.has_other_requests = true;
+  return true;
+}
+
+void JointReads::end_snapshot(OfClient& client, const Read& read) {
+  client.strict_snapshots -= read.is_loose ? 0 : 1;
+  if (!read.is_counted) return;
+  for (const Part& part : read.parts) {
+    if (--client.snapshot_slots.at(part.slot) == 0) client.snapshot_slots.erase(part.slot);
+  }
 }
 
 JointReads::Read& JointReads::begin_read(const Submission& request, Micros now) {
@@ -126,7 +160,8 @@ void JointReads::note_change(ClientId client) {
 
 void JointReads::schedule() {
   if (clients_.empty()) next_deadline_ = kNever;
-  dispatcher_.joint_due_ = changed_.empty() ? next_deadline_ : 0;
+  const Micros due = answered_.empty() ? next_deadline_ : std::min(next_deadline_, answered_in_ + 1);
+  dispatcher_.joint_due_ = changed_.empty() ? due : 0;
 }
 
 void JointReads::extend(const std::function<bool(Ticket)>& waits, Micros deadline) {
@@ -152,6 +187,11 @@ void JointReads::tick(Micros now) {
       }
     }
   }
+  if (now > answered_in_) {
+    for (const ClientId id : std::exchange(answered_, {})) {
+      if (clients_.contains(id)) note_change(id);
+    }
+  }
   while (!changed_.empty()) {
     for (const ClientId id : std::exchange(changed_, {})) {
       OfClient& client = clients_.at(id);
@@ -171,17 +211,40 @@ void JointReads::send_new(OfClient& client, Micros now) {
   while (read != client.reads.begin() && !std::prev(read)->is_sent) --read;
   for (; read != client.reads.end(); ++read) {
     const Activity activity(*read);
-    read->is_sent = true;
     const Read* const before = read == client.reads.begin() ? nullptr : &*std::prev(read);
+    if (read->is_snapshot()) {
+      read->is_sent = send_snapshot(*read, before, now);
+      if (!read->is_sent) return;
+      continue;
+    }
+    read->is_sent = true;
     Lane* const last = before == nullptr || before->calls.empty() ? nullptr : before->calls.front().lane;
-    choose_readers(*read, last);
-    // One link keeps the snapshots of a client in order [joint-order].
-    if (before != nullptr && before->is_snapshot() && read->parts.front().reader != last) continue;
+    choose_readers(*read, common_reader(*read, last));
     for (Part& part : read->parts) {
       if (part.reader != nullptr && part.call == nullptr) send(*read, *part.reader, now);
-      if (part.reader == nullptr && part.is_open && !read->is_snapshot()) fall_back(client, part, now);
+      if (part.reader == nullptr && part.is_open) fall_back(client, part, now);
     }
   }
+}
+
+// [joint-order]. A divided snapshot shows the moment at which it was sent, and another one a moment at its node. So the
+// two kinds are never in flight together, and one link keeps the second kind in order. Returns false if the read has to
+// wait for `before`. A read that gets no call falls back.
+bool JointReads::send_snapshot(Read& read, const Read* before, Micros now) {
+  if (before != nullptr && before->calls.empty()) return false;
+  const bool follows_divided = before != nullptr && before->is_divided;
+  Lane* const last = before == nullptr || follows_divided ? nullptr : before->calls.front().lane;
+  Lane* const common = common_reader(read, last);
+  const bool can_divide = read.pieces != nullptr && dispatcher_.knows_flows_;
+  if (follows_divided ? !can_divide : before != nullptr && (common == nullptr || common != last)) return false;
+  read.is_divided = follows_divided || (common == nullptr && can_divide);
+  if (common == nullptr && !read.is_divided) return true;
+  choose_readers(read, common);
+  if (std::ranges::any_of(read.parts, [](const Part& part) { return part.reader == nullptr; })) return true;
+  for (Part& part : read.parts) {
+    if (part.call == nullptr) send(read, *part.reader, now);
+  }
+  return true;
 }
 
 // A write with an unknown outcome is settled only by a request in the order of its slot [run-once].
@@ -215,8 +278,7 @@ Lane* JointReads::common_reader(const Read& read, Lane* last) {
   return read.is_snapshot() || chosen->distance() <= needed ? chosen : nullptr;
 }
 
-void JointReads::choose_readers(Read& read, Lane* last) {
-  Lane* const common = common_reader(read, last);
+void JointReads::choose_readers(Read& read, Lane* common) {
   FewLanes used;
   for (Part& part : read.parts) {
     if (!part.is_open) continue;
@@ -225,7 +287,7 @@ void JointReads::choose_readers(Read& read, Lane* last) {
     if (part.earlier != nullptr && is_in_flight(*part.earlier->call)) {  // [joint-order]
       Lane* const same = part.earlier->call->lane;
       part.reader = has_lane(readers, same) ? same : nullptr;
-    } else if (common == nullptr && !read.is_snapshot()) {
+    } else if (common == nullptr) {
       part.reader = choose_reader(readers, dispatcher_.read_locality_, nullptr, dispatcher_.random_);
       if (part.reader == nullptr) continue;
       const auto serves = [&](const Lane* lane) { return has_lane(readers, lane) && is_as_good(*lane, *part.reader); };
@@ -250,9 +312,18 @@ void JointReads::send(Read& read, Lane& lane, Micros now) {
     part.call = &call;
     part.epoch = joint.slots.emplace_back(dispatcher_.knowledge_of(part.slot)).epoch;
   }
+  const auto is_for_call = [&](const DividedCommands::Piece& piece) { return read.part_of(piece.place).call == &call; };
+  boost::container::small_vector<DividedCommands::Piece, 32> pieces;
+  if (read.is_divided) {
+    std::ranges::copy_if(read.pieces->pieces(), std::back_inserter(pieces), is_for_call);
+    joint.slots.clear();
+    for (const DividedCommands::Piece& piece : pieces) joint.slots.push_back(dispatcher_.knowledge_of(piece.place));
+  }
   body_.clear();
   ByteWriter{body_}(joint);
-  if (joint.slots.size() == read.parts.size()) {
+  if (read.is_divided) {
+    for (const DividedCommands::Piece& piece : pieces) body_.append(read.pieces->request_of(piece));
+  } else if (joint.slots.size() == read.parts.size()) {
     body_.append(read.bytes);
   } else {
     for (const Part& part : read.parts) {
@@ -262,6 +333,10 @@ void JointReads::send(Read& read, Lane& lane, Micros now) {
   protocol::SlotsRequest header;
   header.db = read.request.db;
   header.flags = read.request.flags & ~protocol::kRequestAnyMember;
+  if (read.is_divided) {
+    header.flags = protocol::request_flags(protocol::resp_of(header.flags), false) | protocol::kRequestSpans |
+                   protocol::SlotsRequest::kWantsQuiet;
+  }
   if (dispatcher_.reads_anywhere_) header.flags |= protocol::kRequestAnyMember;
   header.users_revision = read.users_revision;
   if (dispatcher_.knows_flows_) {  // [reply-room]. The legs of a read that is too long get their room one by one.
@@ -280,6 +355,7 @@ void JointReads::send(Read& read, Lane& lane, Micros now) {
 void JointReads::on_reply(Call& call, std::string_view body, Micros now) {
   call.reply = body;
   call.unread = call.reply;
+  call.answered_in = now;
   settle(call.ticket.client, now);
   schedule();
 }
@@ -324,14 +400,24 @@ void JointReads::settle(ClientId id, Micros now) {
   while (!client.reads.empty() && client.reads.front().is_sent) {
     Read& read = client.reads.front();
     if (now < read.request.deadline && std::ranges::any_of(read.parts, is_awaited)) break;
+    // The clock was read before the sockets, so only the next reading is surely later than the answers.
+    if (read.is_divided && std::ranges::count(read.calls, now, &Call::answered_in) > 0) {
+      answered_.push_back(id);
+      answered_in_ = now;
+      break;
+    }
     if (!read.is_snapshot()) {
       settle_legs(client, read, now);
-    } else if (!settle_snapshot(read, now)) {
-      fall_back_snapshots(client);
+    } else if (settle_snapshot(read, now)) {
+      end_snapshot(client, read);
+    } else {
+      const bool tries_again = read.is_divided && !read.calls.empty() && !std::exchange(read.has_failed, true);
+      tries_again ? send_again(client) : fall_back_snapshots(client);
       break;
     }
     forget(read);
     client.reads.pop_front();
+    if (!client.reads.empty() && !client.reads.front().is_sent) note_change(id);
   }
   if (client.reads.empty() && !client.has_changed) clients_.erase(id);
 }
@@ -364,7 +450,43 @@ bool JointReads::settle_snapshot(Read& read, Micros now) {
   const bool is_usable = std::ranges::all_of(read.parts, [this](const Part& part) { return is_current(part); });
   Submission whole = read.request;
   whole.bytes = read.bytes;
-  return answer(whole, read.parts.front(), is_usable ? read.calls.front().unread : std::string_view(), now);
+  const auto is_lost = [](const Part& part) { return part.call->lost_at != kNoMember; };
+  const auto lost = std::ranges::find_if(read.parts, is_lost);
+  const Part& blamed = lost != read.parts.end() ? *lost : read.parts.front();
+  if (!is_usable || !read.is_divided) return answer(whole, blamed, is_usable ? read.calls.front().unread : "", now);
+  return answer(whole, blamed, joined_reply(read, now), now);
+}
+
+// [quiet-snapshot]. It is empty unless all keys have had these values since the read was sent. Clocks may run at
+// different rates, but not by an eighth.
+std::string JointReads::joined_reply(Read& read, Micros now) const {
+  boost::container::small_vector<std::string_view, 32> replies;
+  for (const DividedCommands::Piece& piece : read.pieces->pieces()) {
+    std::string_view& unread = read.part_of(piece.place).call->unread;
+    ByteReader reader(unread);
+    reader(replies.emplace_back());
+    if (reader.failed() || replies.back().empty()) return {};
+    unread = reader.rest();
+  }
+  const auto span = static_cast<uint64_t>(now - read.calls.front().sent_at);
+  for (const Call& call : read.calls) {
+    ByteReader reader(call.unread);
+    const uint64_t quiet = reader.varint();
+    if (!reader.complete() || quiet <= span + span / 8) return {};
+  }
+  return read.pieces->joined({replies.data(), replies.size()}, (read.request.flags & protocol::kRequestSingle) != 0);
+}
+
+// The later reads would show an earlier moment than the first one [joint-order].
+void JointReads::send_again(OfClient& client) {
+  for (Read& read : client.reads) {
+    if (!read.is_sent) break;
+    forget_calls(read);
+    read.calls.clear();
+    for (Part& part : read.parts) part.call = nullptr;
+    read.is_sent = false;
+  }
+  note_change(client.reads.front().request.to.ticket.client);
 }
 
 // Passes the reply on. Without one it returns false, unless the request must not be sent again.
@@ -413,6 +535,8 @@ void JointReads::fall_back(OfClient& client, Part& part, Micros now) {
 }
 
 void JointReads::fall_back_snapshots(OfClient& client) {
+  client.snapshot_slots.clear();
+  client.strict_snapshots = 0;
   for (Read& read : std::exchange(client.reads, {})) {
     const Activity activity(read);
     forget(read);
@@ -424,6 +548,10 @@ void JointReads::fall_back_snapshots(OfClient& client) {
 void JointReads::return_legs(Micros now) {
   newest_ = nullptr;
   for (auto& [id, client] : clients_) {
+    if (has_snapshots(id)) {
+      note_change(id);
+      fall_back_snapshots(client);
+    }
     index(client);
     for (Read& read : client.reads) {
       for (Part& part : read.parts) {
@@ -433,11 +561,15 @@ void JointReads::return_legs(Micros now) {
   }
 }
 
-void JointReads::forget(Read& read) {
+void JointReads::forget_calls(Read& read) {
   for (Call& call : read.calls) {
     if (is_in_flight(call)) call.lane->forget(call, true);
     dispatcher_.release_room(call.ticket.client, call.grant);
   }
+}
+
+void JointReads::forget(Read& read) {
+  forget_calls(read);
   if (newest_ == &read) newest_ = nullptr;
   kept_bytes_ -= read.cost();
   --size_;

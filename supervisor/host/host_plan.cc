@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/settings/log_choice.h"
 #include "base/text.h"
 #include "server/config/host_settings.h"
 #include "server/parent/worker_plan.h"
@@ -24,10 +25,8 @@ bool runs_on_host(Role role, const HostState& state) {
          (is_among_first && count_listed(state.list, group) < kHostCoordinators);
 }
 
-bool needs_sharding(const Settings& host, const HostList& list, const ClusterPlan& plan) {
-  const auto has_workers = [](const PlannedProcess& one) { return one.role == kNodeRole && one.workers > 1; };
-  return std::ssize(list.hosts) > host.number(Setting::copies) || std::ranges::any_of(plan.processes, has_workers);
-}
+// [pure-cache]
+bool spreads_all_keys(const Settings& host) { return host.number(Setting::copies) == 1 && may_evict_all(host); }
 
 ChildValues derived_values(const server::RoleCommand& command, const HostState& state, const ClusterPlan& plan,
                            PlannedProcess process) {
@@ -42,7 +41,7 @@ ChildValues derived_values(const server::RoleCommand& command, const HostState& 
   values[Setting::logfile] = server::worker_log_file(command.settings, process.name);
   if (process.role == kCoordinatorRole) values[Setting::initial_nodes] = concat(state.list.hosts.size());
   if (process.role == kCoordinatorRole && !given.contains(Setting::sharding))
-    values[Setting::sharding] = needs_sharding(command.settings, state.list, plan) ? "yes" : "no";
+    values[Setting::sharding] = spreads_all_keys(command.settings) ? "yes" : "no";
   return values;
 }
 

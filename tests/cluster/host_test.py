@@ -296,7 +296,9 @@ class Changes(Hosts):
         self.assertFalse(self.status()["sharding"])
         self.start(5, listed=(1, 2, 4, 5))
         self.settle(named("n", 1, 2, 4, 5), named("c", 1, 2, 4))
-        wait_for("the spreading of the keys", lambda: self.status()["sharding"], 60, 0.2)
+        self.assertEqual(set(self.status()["home"]["nodes"]), named("n", 1, 2, 4))
+        with self.client(5) as client:  # [clients-near-home]
+            self.assertNotEqual(client.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")[0].decode(), address(5))
         self.assertEqual(len(self.running[5].pids()), 2)
         self.check_keys(5)
         self.assertNotIn("does not match the group", self.log(1))

@@ -1,8 +1,7 @@
 """A cluster without sharding starts, restarts, switches both ways and grows.
 
-[one-slot] [growth-spreads]"""
+[one-slot] [growth-spreads] [spread-again]"""
 
-import json
 import os
 import signal
 import unittest
@@ -10,6 +9,7 @@ import unittest
 from harness import Cluster, wait_for
 
 KEYS = [f"key:{number}".encode() for number in range(2000)] + [b"{tag}key", b"long" * 200]
+CACHE = [f"cache:{number}" for number in range(4000)]
 UNSHARDED = ("--sharding", "no", "--lease-ms", 2000)
 
 
@@ -23,6 +23,18 @@ class Unsharded(unittest.TestCase):
         run = self.cluster.command(*words)
         self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
         return run.stdout
+
+    def fill_cache(self):
+        with self.cluster.client() as client:
+            client.pipeline([("SET", key, key.ljust(2000)) for key in CACHE])
+        wait_for("the size of the home", lambda: self.cluster.status()["home"]["bytes"] > 2000 * len(CACHE))
+
+    def check_cache_is_spread(self):
+        self.assertEqual(self.cluster.status()["home"]["spread_kinds"], ["cache:#"])
+        with self.cluster.client() as client:
+            self.assertEqual(client.call("MGET", *KEYS, *CACHE), KEYS + [key.ljust(2000).encode() for key in CACHE])
+            self.assertEqual({client.call("EXPLAIN", key)[1] for key in KEYS[-10:]}, {0})
+        wait_for("keys at all heads", lambda: all(one.get("keys") for one in self.cluster.status()["members"]))
 
     def check(self, sharding):
         status = wait_for("the status", self.cluster.status)
@@ -76,32 +88,49 @@ class Unsharded(unittest.TestCase):
 
     def test_the_plan_of_a_growth_names_a_key_that_cannot_move(self):
         self.start("--coordinators", 1, "--maxmemory-transactions", "4mb")
+        self.fill_cache()
         self.command("reshard", "pause")
         self.command("reshard", "add", "--no-wait")
         self.assertNotIn("Warning", self.command("reshard", "plan"))
         with self.cluster.client() as client:
-            client.call("SET", "large", os.urandom(2 << 20))
+            client.call("SET", "cache:9999", os.urandom(2 << 20))
             self.assertRegex(self.command("reshard", "plan"), "the change would wait, because a key of 2.* MB")
             self.command("reshard", "resume")
             wait_for("the refusal", lambda: "does not fit a transaction" in self.command("reshard", "status"))
-            client.call("DEL", "large")
+            client.call("DEL", "cache:9999")
         self.command("wait", "--nodes", 4, "--timeout", 100)
-        self.check(sharding=True)
+        self.check_cache_is_spread()
 
     def test_a_fourth_node_gets_its_share_although_the_leader_dies(self):
         self.start()
+        self.fill_cache()
+        self.assertRegex(self.command("reshard", "plan", "add"), r"(?s)holds about 1[23]\d %.*cache:#")
         self.command("reshard", "pause")
         self.command("reshard", "add", "--no-wait")
-        wait_for("the count of the keys",
-                 lambda: json.loads(self.command("reshard", "plan", "--json"))["spreading"]["keys"] >= len(KEYS))
-        self.assertIn("switches sharding on", self.command("reshard", "plan"))
         self.check(sharding=False)
         leader = self.cluster.pid(self.cluster.status()["leader"])
         self.command("reshard", "resume")
         os.kill(leader, signal.SIGKILL)
         self.command("wait", "--nodes", 4, "--timeout", 100)
-        self.check(sharding=True)
-        wait_for("keys at all heads", lambda: all(one.get("keys") for one in self.cluster.status()["members"]))
+        self.check_cache_is_spread()
+
+    def test_a_cache_that_comes_after_the_growth_is_spread_too(self):
+        self.start("--coordinators", 1)
+        self.command("reshard", "add")
+        self.check(sharding=False)
+        self.fill_cache()
+        wait_for("the announcement", lambda: self.cluster.status()["home"]["has_outgrown"])
+        self.assertIn("in 1 kind of keys: cache:#", self.command("wait", "--timeout", 100))
+        self.check_cache_is_spread()
+
+    def test_one_command_brings_the_small_kinds_of_a_sharded_cluster_home(self):
+        self.start("--coordinators", 1)
+        self.fill_cache()
+        self.command("reshard", "--sharding", "yes")
+        self.command("reshard", "add")
+        self.assertNotIn("home", self.cluster.status())
+        self.command("reshard", "--sharding", "no")
+        self.check_cache_is_spread()
 
 
 if __name__ == "__main__":

@@ -231,11 +231,28 @@ TEST_CASE("PlacementRules.slot_of: the look at the first two bytes hides no matc
 TEST_CASE("PlacementRules: without sharding, no tag, rule or length matters", "[one-slot]") {
   std::vector<std::string> patterns = {")mutex:**"};
   while (patterns.size() < kPlacementRulesMax) patterns.push_back("(a" + std::to_string(patterns.size()) + ")**");
-  patterns.emplace_back(kUnshardedRule);
+  patterns.emplace_back(kHomeRule);
   const Result<PlacementRules> rules = PlacementRules::compile(patterns);
   REQUIRE(rules.ok());
   for (const std::string& key : std::vector<std::string>{"", "k", "{tag}k", "a1:k", std::string(1000, 'k')})
-    CHECK(rules->slot_of(key) == kUnshardedSlot);
+    CHECK(rules->slot_of(key) == kHomeSlot);
+}
+
+TEST_CASE("PlacementRules: a spread key has the slot that it would have without a home", "[spread-rules]") {
+  const PlacementRules all = *PlacementRules::compile({"bull:(*):**"});
+  const PlacementRules some = *PlacementRules::compile({"bull:(*):**", "**", "spread:job:#", "spread:bull:**"});
+  CHECK((some.has_home() && !some.is_unsharded()));
+  for (const std::string& key : std::vector<std::string>{"job:17", "job:9f", "job:deadbeef", "job:a1b", "{job:7}lock",
+                                                         "bull:mail:1", "job:1" + std::string(1000, 'k')}) {
+    CAPTURE(key);
+    CHECK(some.slot_of(key) == all.slot_of(key));
+  }
+  for (const char* const key :
+       {"", "job:", "job:wait", "job:queue2", "job:17:log", "jobs:17", "job:17{tag}", "other"}) {
+    CAPTURE(key);
+    CHECK(some.slot_of(key) == kHomeSlot);
+  }
+  CHECK_FALSE(PlacementRules::compile({"spread:job:#"}).ok());
 }
 
 }  // namespace chainring::protocol

@@ -53,7 +53,7 @@ TEST_CASE("Router: a command that comes before the first table stays whole witho
   Rig rig;
   rig.request(rig.connect(), {"DEL", test::key_in(1), test::key_in(2), test::key_in(3)});
   protocol::TableMessage unsharded = rig.table({1});
-  unsharded.rules = {std::string(protocol::kUnshardedRule)};
+  unsharded.rules = {std::string(protocol::kHomeRule)};
   rig.publish(unsharded);
   const auto arrived = rig.requests(1);
   REQUIRE(arrived.size() == 1);

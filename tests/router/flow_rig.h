@@ -28,7 +28,7 @@ struct FlowRig : Rig {
   }
   void switch_sharding_off() {
     protocol::TableMessage unsharded = table({1, 2});
-    unsharded.rules = {std::string(protocol::kUnshardedRule)};
+    unsharded.rules = {std::string(protocol::kHomeRule)};
     publish(unsharded);
   }
   void stay_busy(MemberId member, Millis duration) {

@@ -11,14 +11,14 @@ namespace {
 struct OneSlotRig : test::Rig {
   OneSlotRig() {
     protocol::TableMessage map = table({1, 2});
-    map.rules = {std::string(protocol::kUnshardedRule)};
+    map.rules = {std::string(protocol::kHomeRule)};
     publish(map);
     client = connect();
   }
   test::Arrived only_request() {
     const std::vector<test::Arrived> arrived = requests(1);
     REQUIRE(arrived.size() == 1);
-    CHECK(arrived[0].header.slot == protocol::kUnshardedSlot);
+    CHECK(arrived[0].header.slot == protocol::kHomeSlot);
     CHECK(requests(2).empty());
     return arrived[0];
   }

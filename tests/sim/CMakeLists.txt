@@ -15,7 +15,7 @@ chainring_compile_together(cluster_world warm_role SOURCES
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
-  clients/scripting_client.cc clients/unsharded_client.cc cluster.cc hosts.cc invariants.cc lock_invariants.cc
+  clients/scripting_client.cc clients/sibling_client.cc cluster.cc hosts.cc invariants.cc lock_invariants.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
   faults/cut_off.cc faults/excuses.cc
   faults/outage.cc faults/restores.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc

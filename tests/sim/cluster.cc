@@ -65,6 +65,11 @@ bool moves_keys(const ClusterPlan& plan) {
   return plan.moves_keys || plan.switches || plan.seed % (plan.scenario == Scenario::all_faults ? 4 : 7) == 2;
 }
 
+// The other courses judge pauses, which the flushes of these clients would lengthen. A crash can set logs back.
+bool has_spread_siblings(const ClusterPlan& plan) {
+  return plan.scenario == Scenario::all_faults && !plan.logs && (plan.unsharded || plan.switches || plan.seed % 4 == 0);
+}
+
 // The courses `power` and `greedy` keep no history against which a backup could be checked.
 bool takes_backups(const ClusterPlan& plan) {
   return (plan.backups || plan.seed % 5 == 3) && plan.scenario != Scenario::power && plan.scenario != Scenario::greedy;
@@ -124,7 +129,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
     shape.slow_commands = false;
   }
   // This course judges the pause of one moving slot. A transaction may wait for several in turn.
-  shape.splits_mset = plan.scenario == Scenario::calm;
+  shape.splits_commands = plan.scenario == Scenario::calm;
   if (plan.logs) shape.saves = shape.logs = true;
   if (plan.scenario == Scenario::power) PowerCuts::adapt(shape, plan.nodes, random);
   if (plan.scenario == Scenario::users) Revocations::adapt(shape);
@@ -143,7 +148,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
     shape.evictable_prefixes = {"key1", "key2", "count0", "brief0", "bull:queue:a", "{key1}long0"};
   shape.begins_unsharded = plan.unsharded;
   shape.switches = plan.switches;
-  if (plan.unsharded && !shape.evicts) shape.unsharded_clients = 3;
+  if ((plan.unsharded || has_spread_siblings(plan)) && !shape.evicts) shape.sibling_clients = 3;
   if (plan.router_inside) put_routers_inside(shape, random);
   if (takes_backups(plan)) prepare_for_backups(shape, plan.scenario, random);
   return shape;
@@ -190,6 +195,7 @@ Cluster::Cluster(const ClusterPlan& plan)
         notebook_.lost_locks.back().certain = true;
       })) {
   if (!hosts_.is_always_sharded()) notebook_.sharding = plan.unsharded ? Sharding::never : Sharding::sometimes;
+  notebook_.has_spread_siblings = has_spread_siblings(plan);
   hosts_.add_second_node();
   fault_injector_.on_coordinators_lost = [this] { coordinators_lost(); };
   // This comes before the output is sent, because an event tells the process when that has made room.
@@ -262,10 +268,10 @@ void Cluster::note_map(const node::Node& node) {
   if (has_new_chains || has_new_rules) notebook_.placed_anew_at.push_back(world_time_);
   notebook_.era_from[world_time_] = map.move.era;
   notebook_.rules_change = node.table().placement().changing();
-  if (map.ranges.empty() || is_unsharded_ == node.table().placement().is_unsharded()) return;
-  is_unsharded_ = !is_unsharded_;
-  ++switches_;
-  if (notebook_.sharding != Sharding::never) return;
+  if (map.ranges.empty()) return;
+  const protocol::Placement& placement = node.table().placement();
+  if (std::exchange(has_home_, placement.has_home()) != has_home_) ++switches_;
+  if (notebook_.sharding != Sharding::never || placement.is_unsharded()) return;
   if (hosts_.the_operator() == nullptr || !hosts_.the_operator()->has_allowed_spreading())
     violate("the keys are spread, although the operator has neither switched nor let the cluster grow");
   note_first_spreading(notebook_);
@@ -335,7 +341,7 @@ RunReport Cluster::play() {
   for (const HostId host : hosts_.listening_clients()) world_.start(host);
   for (const HostId host : hosts_.memory_clients()) world_.start(host);
   for (const HostId host : hosts_.waiting_clients()) world_.start(host);
-  for (const HostId host : hosts_.unsharded_clients()) world_.start(host);
+  for (const HostId host : hosts_.sibling_clients()) world_.start(host);
   world_.start(hosts_.operator_host());
   hosts_.the_operator()->follow(duties_);
   if (plan_.scenario != Scenario::all_faults) hosts_.the_operator()->leave_the_rules();
@@ -740,7 +746,7 @@ std::string Cluster::difference() const {
 // ---- histories -----------------------------------------------------------------------------------------------------
 
 void Cluster::judge_histories(RunReport& report) {
-  if (!hosts_.shape().splits_mset) doubt_undecided_msets(notebook_);
+  if (!hosts_.shape().splits_commands) doubt_undecided_msets(notebook_);
   std::map<std::string, std::vector<Operation>> by_key;
   for (const Operation& operation : notebook_.operations) by_key[operation.key].push_back(operation);
   const auto began_anew = [&](const std::string& key) {

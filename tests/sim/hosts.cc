@@ -17,7 +17,7 @@
 #include "router/make_router.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/recovery_operator.h"
-#include "tests/sim/clients/unsharded_client.h"
+#include "tests/sim/clients/sibling_client.h"
 #include "tests/sim/clients/waiting_client.h"
 
 namespace chainring::sim {
@@ -146,7 +146,7 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   add_router_clients.operator()<ExpiryClient>(shape.flushes ? 0 : shape.expiry_clients, expiry_clients_);
   add_router_clients.operator()<WaitingClient>(shape.flushes ? 0 : shape.waiting_clients, waiting_clients_);
   add_router_clients.operator()<ScriptingClient>(shape.flushes ? 0 : shape.scripting_clients, scripting_clients_);
-  add_router_clients.operator()<UnshardedClient>(shape.unsharded_clients, unsharded_clients_);
+  add_router_clients.operator()<SiblingClient>(shape.sibling_clients, sibling_clients_);
   for (size_t i = 0; i < shape.nodes && shape.evicts; ++i) {
     const size_t before = clients_.size() + node_clients_.size() + router_clients().size();
     const std::vector<HostId> added = add_clients<MemoryClient>(
@@ -157,17 +157,19 @@ Hosts::Hosts(World& world, const Shape& shape, Notebook& notebook, const Micros&
   }
   notebook.memory_is_short = notebook.keys_may_go = shape.evicts;
   notebook.may_be_loading = shape.replies_loading;
+  notebook.splits_commands = shape.splits_commands;
   add_operator(shape);
 }
 
 std::vector<Slot> Hosts::watched_slots() const {
   std::vector<Slot> slots = slots_in_use();
-  if (!is_always_sharded()) slots.push_back(protocol::kUnshardedSlot);
+  if (!is_always_sharded()) slots.push_back(protocol::kHomeSlot);
   return slots;
 }
 
 Slot Hosts::slot_at(HostId host, std::string_view key) const {
-  return node(host)->table().placement().is_unsharded() ? protocol::kUnshardedSlot : protocol::slot_of(key);
+  const protocol::Placement& placement = node(host)->table().placement();
+  return placement.has_home() ? placement.slot_of(key) : protocol::slot_of(key);
 }
 
 uint16_t Hosts::router_port(size_t router) const {
@@ -239,8 +241,8 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
   }
   if (role == kRouterRole && !shape_.reads_keep_to_heads) must(settings.set(Setting::read_locality, "0"));
   if (role == kRouterRole && shape_.replies_loading) must(settings.set(Setting::outage_reply, "loading"));
-  if (role == kRouterRole && shape_.splits_mset)
-    must(settings.set(Setting::split_commands, concat(settings.text(Setting::split_commands), ",mset")));
+  if (role == kRouterRole && shape_.splits_commands)
+    must(settings.set(Setting::split_commands, "del,exists,mget,mset,touch,unlink"));
   if (role == kRouterRole && shape_.listening_clients > 0) must(settings.set(Setting::notify_keyspace_events, "K$"));
   if (role == kNodeRole) must(settings.set(Setting::maxmemory, concat(shape_.maxmemory)));
   const int64_t memory = role == kNodeRole ? shape_.node_memory : shape_.router_memory;
@@ -455,7 +457,7 @@ std::vector<RouterClient*> Hosts::router_clients() const {
   for (const HostId host : listening_clients_) all.push_back(listening_client(host));
   for (const HostId host : scripting_clients_) all.push_back(static_cast<ScriptingClient*>(world_.process(host)));
   for (const HostId host : memory_clients_) all.push_back(static_cast<MemoryClient*>(world_.process(host)));
-  for (const HostId host : unsharded_clients_) all.push_back(static_cast<UnshardedClient*>(world_.process(host)));
+  for (const HostId host : sibling_clients_) all.push_back(static_cast<SiblingClient*>(world_.process(host)));
   for (const HostId host : waiting_clients_) all.push_back(static_cast<WaitingClient*>(world_.process(host)));
   return all;
 }

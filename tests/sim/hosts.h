@@ -54,7 +54,7 @@ struct Shape {
   size_t listening_clients = 0;   // clients of routers that listen to channels, and cache keys
   size_t waiting_clients = 0;     // clients of routers that wait for locks, and make guarded writes
   size_t scripting_clients = 0;   // clients of routers that pipeline scripts
-  size_t unsharded_clients = 0;   // clients of routers that count on one slot for all keys
+  size_t sibling_clients = 0;     // clients of routers that check commands on several keys
   bool begins_unsharded = false;  // [one-slot]
   bool switches = false;          // the operator switches sharding off and on
   bool eager_clients = false;
@@ -78,7 +78,7 @@ struct Shape {
   bool has_peer_secret = false;  // without one, there can be no users
   int64_t stop_within = 0;       // seconds
   uint64_t copy_rate = 0;        // bytes per second; 0: no limit
-  bool splits_mset = false;      // [split-commands]
+  bool splits_commands = false;  // [split-commands]
   int64_t node_memory = 0;       // the limit from which `maxmemory auto` follows; 0: none
   int64_t router_memory = 0;     // the same
   size_t socket_bytes = 0;       // see World::limit_sockets()
@@ -112,7 +112,7 @@ class Hosts {
   [[nodiscard]] bool is_always_sharded() const { return !shape_.begins_unsharded && !shape_.switches; }
   // slots_in_use(), and the one slot of a cluster that may be unsharded.
   [[nodiscard]] std::vector<Slot> watched_slots() const;
-  // The key's slot by this node's map, if no rule but that of `sharding no` matches it. REQUIRES: the node runs.
+  // The key's slot by this node's map, if no rule gives it a tag. REQUIRES: the node runs.
   [[nodiscard]] Slot slot_at(HostId host, std::string_view key) const;
   [[nodiscard]] const std::vector<HostId>& coordinators() const { return coordinators_; }
   [[nodiscard]] const std::vector<HostId>& nodes() const { return nodes_; }
@@ -127,7 +127,7 @@ class Hosts {
   [[nodiscard]] const std::vector<HostId>& listening_clients() const { return listening_clients_; }
   [[nodiscard]] const std::vector<HostId>& memory_clients() const { return memory_clients_; }
   [[nodiscard]] const std::vector<HostId>& waiting_clients() const { return waiting_clients_; }
-  [[nodiscard]] const std::vector<HostId>& unsharded_clients() const { return unsharded_clients_; }
+  [[nodiscard]] const std::vector<HostId>& sibling_clients() const { return sibling_clients_; }
   // All kinds but the first two.
   [[nodiscard]] std::vector<RouterClient*> router_clients() const;
   [[nodiscard]] HostId operator_host() const { return operator_; }
@@ -229,7 +229,7 @@ class Hosts {
   std::vector<HostId> expiry_clients_, waiting_clients_, scripting_clients_;
   std::vector<HostId> coordinators_, nodes_, routers_, clients_, node_clients_, spanning_clients_, queue_clients_,
       listening_clients_, memory_clients_;  // the coordinators have the lowest numbers
-  std::vector<HostId> unsharded_clients_;
+  std::vector<HostId> sibling_clients_;
   HostId operator_ = 0;
   HostId second_node_ = 0;
   std::string second_name_;

@@ -101,6 +101,23 @@ TEST_CASE("Loss: with on-loss empty, a host that stays dead costs only the slots
   CHECK(scene.keys_when_served() == expected);
 }
 
+TEST_CASE("Loss: a pure cache gives up a failed node soon, but awaits a planned restart", "[pure-cache]") {
+  LossScene scene(1);
+  REQUIRE(scene.say({"CONFIG", "SET", "maxmemory-policy", "allkeys-lru"}) == "OK");
+  const bool keeps_some = GENERATE(false, true), is_planned = GENERATE(false, true);
+  CAPTURE(keeps_some, is_planned);
+  if (keeps_some) REQUIRE(scene.say({"CONFIG", "SET", "evict-only", "db=1"}) == "OK");
+  scene.pass(2);
+  const int64_t others = scene.keys_without(scene.node(2));
+  is_planned ? scene.end({scene.node(2)}) : scene.world().pause(scene.node(2), 3 * kMicrosPerSecond);
+  scene.pass(2);
+  const bool is_given_up = !keeps_some && !is_planned;
+  if (is_given_up) CHECK(scene.keys() == others);
+  scene.start_all();
+  scene.pass(3);
+  CHECK(scene.keys_when_served() == (is_given_up ? others : StopScene::kKeys));
+}
+
 TEST_CASE("Loss: with on-loss empty, missing files and logs that do not count need no operator", "[one-loss-rule]") {
   LossScene scene(1, {.logs = GENERATE(false, true), .empty_on_loss = true});
   const int64_t expected = scene.keys_without(scene.node(0));

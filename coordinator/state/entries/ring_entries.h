@@ -129,7 +129,11 @@ struct TargetEntry {
   static constexpr EntryType kType = EntryType::target;
   uint64_t placement_revision = 0;  // of the RingState; with any other one it changes nothing
   std::vector<IntendedRun> runs;    // all slots
-  void fields(auto& a) { a(placement_revision, runs); }
+  uint16_t home_permille = 0;       // the part of all bytes that it assumes to be at home [home-is-pinned]
+  void fields(auto& a) {
+    a(placement_revision, runs);
+    if (a.version() >= kGrowthVersion) a(home_permille);
+  }
 };
 
 // How far the slots are on their way to the target. It is only shown, and decides nothing [progress-never-falls].
@@ -177,9 +181,11 @@ struct RulesEntry {
   RulesVerb verb = RulesVerb::add;
   std::string pattern;
   protocol::RulesPhase phase = protocol::RulesPhase::check;  // with which the change begins; never `move`
+  std::vector<std::string> spread = {};  // adding protocol::kHomeRule makes these the patterns of the spread rules
   void fields(auto& a) {
     a(verb, pattern);
     if (a.version() >= kGroupsVersion) a(phase);
+    if (a.version() >= kGrowthVersion) a(spread);
   }
 };
 

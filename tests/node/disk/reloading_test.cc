@@ -100,7 +100,7 @@ TEST_CASE("MemoryLimit: the copy of a cluster without sharding may use all memor
   testing::SimDisk disk;
   LogRig rig(disk);
   const bool is_sharded = GENERATE(true, false);
-  if (!is_sharded) rig.map.rules.emplace_back(protocol::kUnshardedRule);
+  if (!is_sharded) rig.map.rules.emplace_back(protocol::kHomeRule);
   rig.range().goal = {rig.view.self};
   rig.apply_map();
   std::string part = encode(protocol::CopyPart{0, 1, 1});

@@ -251,7 +251,7 @@ TEST_CASE_METHOD(AddingPattern, "Node: a lock pattern is refused for a matching 
 
 TEST_CASE("Node: without sharding, a holder keeps only the names with its tag open", "[holders-served]") {
   Scene scene;
-  scene.rules = {std::string(protocol::kUnshardedRule)};
+  scene.rules = {std::string(protocol::kHomeRule)};
   scene.serve({kSelf});
   const ConnId holder = scene.client(), other = scene.client();
   CHECK(scene.say(holder, "SET job:{a} me") == "+OK\r\n");

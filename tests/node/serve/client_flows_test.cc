@@ -27,7 +27,7 @@ constexpr uint32_t kShortRoom = 1024, kPageBytes = 300'000, kPageRoom = 400'000;
 // Requests get the ids 1, 2 and so on. A client's requests are one run until restart().
 struct FlowsScene : Scene {
   FlowsScene() {
-    rules = {std::string(protocol::kUnshardedRule)};
+    rules = {std::string(protocol::kHomeRule)};
     serve({kSelf});
     link = router();
     direct = client();
@@ -41,7 +41,7 @@ struct FlowsScene : Scene {
     protocol::Request request;
     request.id = ++last_id;
     request.number = (flags & protocol::kRequestWrite) != 0 ? request.id : 0;
-    request.slot = protocol::kUnshardedSlot;
+    request.slot = protocol::kHomeSlot;
     request.epoch = 1;
     request.db = protocol::kFlowInDb;
     request.flags = flags | protocol::kRequestHeadAnswers;
@@ -68,7 +68,7 @@ struct FlowsScene : Scene {
   void lock_keys(const Words& keys) {
     std::vector<TransactionLocks::Recorded> locks;
     for (const std::string_view key : keys) locks.push_back({{1, 9, 1}, {engine::hash_key(key, kHashSeed)}});
-    const_cast<Store&>(node.store()).locks().set_recorded(protocol::kUnshardedSlot, std::move(locks));
+    const_cast<Store&>(node.store()).locks().set_recorded(protocol::kHomeSlot, std::move(locks));
     settle();
   }
   // Reads the link until nothing comes any more. Long replies are cut.

@@ -116,14 +116,14 @@ TEST_CASE("Node: answers a router's KEYS for as many slots as it can walk over i
 TEST_CASE("Node clients: KEYS and RANDOMKEY walk a large slot in pages", "[paged-keys]") {
   constexpr size_t kKeys = engine::kKeysPerPage + 5000;
   Scene scene;
-  scene.rules = {std::string(protocol::kUnshardedRule)};
+  scene.rules = {std::string(protocol::kHomeRule)};
   scene.serve({kSelf});
   const ConnId client = scene.client();
   engine::Database& database = *const_cast<node::Store&>(scene.node.store()).database();
   const auto apply_to_all = [&](engine::OpCode code, std::string_view payload) {
     std::string ops;
     for (size_t i = 0; i < kKeys; ++i) engine::append_op(ops, {code, 0, concat(i), payload});
-    REQUIRE(database.apply(protocol::kUnshardedSlot, ops).ok());
+    REQUIRE(database.apply(protocol::kHomeSlot, ops).ok());
   };
   const auto finish = [&] {
     for (int i = 0; i < 4; ++i) scene.turn();

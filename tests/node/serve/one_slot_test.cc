@@ -9,7 +9,7 @@ namespace {
 
 struct OneSlotServer : Scene {
   explicit OneSlotServer(const std::vector<MemberId>& chain = {kSelf}) {
-    rules = {std::string(protocol::kUnshardedRule)};
+    rules = {std::string(protocol::kHomeRule)};
     serve(chain);
     link = router();
   }
@@ -17,7 +17,7 @@ struct OneSlotServer : Scene {
   void write_bytes(std::string_view bytes, uint16_t flags, uint64_t of_client = 0) {
     protocol::Request request;
     request.id = request.number = ++writes;
-    request.slot = protocol::kUnshardedSlot;
+    request.slot = protocol::kHomeSlot;
     request.epoch = 1;
     request.flags = flags | protocol::kRequestWrite | protocol::kRequestHeadAnswers;
     request.client = of_client;
@@ -69,7 +69,7 @@ TEST_CASE("Node without sharding: a subscriber that has missed a message finds t
   head.pass(ChannelLeases::kHeldFor + kMicrosPerMilli);
   CHECK(head.replies(head.link).empty());
   CHECK_FALSE(is_confirmed());
-  head.acknowledge(tail, protocol::kUnshardedSlot, 1);
+  head.acknowledge(tail, protocol::kHomeSlot, 1);
   head.pass(kMicrosPerMilli);
   CHECK(head.replies(head.link).size() == 2);
   CHECK(is_confirmed());
@@ -77,7 +77,7 @@ TEST_CASE("Node without sharding: a subscriber that has missed a message finds t
 
 TEST_CASE("Node without sharding: cluster clients find one master for all slots", "[one-redis]") {
   Scene scene;
-  scene.rules = {std::string(protocol::kUnshardedRule)};
+  scene.rules = {std::string(protocol::kHomeRule)};
   scene.edit_table = [](protocol::TableMessage& map) {
     map.ranges = {{0, 99, 1, {kOther}, 0, {}, {}}, {100, kSlotCount - 1, 1, {kThird}, 0, {}, {}}};
   };

@@ -1,4 +1,4 @@
-// FLUSHALL and FLUSHDB: one numbered write to each slot [run-once, slot-coverage].
+// FLUSHALL and FLUSHDB: a transaction, or if they are split one numbered write to each slot [run-once, slot-coverage].
 #include <map>
 #include <vector>
 
@@ -23,6 +23,7 @@ constexpr std::string_view kOk = "+OK\r\n";
 struct Pair {  // two nodes, half of the slots each
   Pair() {
     rig.publish(rig.table({1, 2}));
+    rig.split_commands("flushall,flushdb,swapdb");
     client = rig.connect();
   }
   // Answers what arrives until nothing more does, `but` excepted; returns how often each slot was asked.
@@ -49,6 +50,19 @@ struct Pair {  // two nodes, half of the slots each
   ConnId client;
   Arrived left;
 };
+
+TEST_CASE("Router.FLUSHALL: by default it is one transaction, unless that lacks memory", "[all-or-nothing]") {
+  Pair pair;
+  pair.rig.split_commands("");
+  pair.rig.request(pair.client, {"FLUSHALL"});
+  const std::vector<Arrived> sent = pair.rig.requests(1);
+  REQUIRE(sent.size() == 1);
+  CHECK_FALSE(sent[0].transaction.empty());
+  const bool fits = GENERATE(true, false);
+  pair.rig.reply(1, sent[0].header.id, fits ? std::string(kOk) : concat('-', protocol::kNeedsTooMuchMemory, "\r\n"));
+  CHECK(pair.answer_all().size() == (fits ? 0 : kSlotCount));
+  CHECK(pair.rig.read(pair.client) == kOk);
+}
 
 TEST_CASE("Router.FLUSHALL: every slot once, under a number, never the locks, and so many at once", "[slot-coverage]") {
   Pair pair;

@@ -16,6 +16,7 @@ struct Joining {
   explicit Joining(const test::RigOptions& options = {}) : rig(options) {
     rig.declines_joint_reads = false;
     rig.publish(rig.chain_table({1, 2, 3}));
+    rig.split_commands("del,exists,mget");
   }
   void say(std::string_view lines) { rig.send(client, concat(lines, "\r\n")); }
   std::vector<Call> calls() {
@@ -165,6 +166,73 @@ TEST_CASE_METHOD(Joining, "Joint reads: a write waits for snapshots that become 
   rig.answer(both[0].member, both[0], "");
   CHECK(serve("*1\r\n:2\r\n") == Heard{"EXEC", "EXEC"});
   CHECK(serve(":1\r\n") == Heard{"INCR x"});
+}
+
+// The member 1 holds the keys b and c, and the member 2 the key a.
+struct Divided : Joining {
+  Divided() {
+    rig.publish(rig.table({1, 2}, 2));
+    rig.split_commands("");
+  }
+  // Both members answer a millisecond later, with these quiet times. Each key has its name as its value.
+  void answer_both(uint64_t quiet_at_one, uint64_t quiet_at_other) {
+    const auto both = calls();
+    REQUIRE(both.size() == 2);
+    rig.advance(1);
+    for (const Call& call : both) {
+      std::string body;
+      ByteWriter{body}(std::string(call.member == 1 ? "*1\r\n+b\r\n" : "*1\r\n+a\r\n"));
+      ByteWriter{body}.varint(call.member == 1 ? quiet_at_one : quiet_at_other);
+      rig.answer(call.member, call, body);
+    }
+    rig.advance(1);
+  }
+};
+
+TEST_CASE_METHOD(Divided, "Quiet snapshot: the answers count only if all keys were quiet", "[quiet-snapshot]") {
+  say("MGET a b");
+  answer_both(5000, 1100);  // less than the time in flight and an eighth
+  CHECK(rig.read(client).empty());
+  SECTION("the second try succeeds") {
+    answer_both(1200, 5000);
+    CHECK(rig.read(client) == "*2\r\n+a\r\n+b\r\n");
+  }
+  SECTION("it becomes a transaction") {
+    answer_both(0, 5000);
+    CHECK(serve("*2\r\n+x\r\n+y\r\n", 2) == Heard{"EXEC"});
+    CHECK(rig.read(client) == "*2\r\n+x\r\n+y\r\n");
+  }
+  CHECK(rig.router->outstanding() == 0);
+}
+
+TEST_CASE_METHOD(Divided, "Quiet snapshot: a retry repeats the later reads", "[quiet-snapshot][joint-order]") {
+  say("EXISTS a b\r\nEXISTS a c");
+  const auto first = calls();
+  REQUIRE(first.size() == 4);
+  for (const Call& call : first) answer(call, {""});
+  rig.advance(1);
+  CHECK(calls().size() == 4);
+}
+
+TEST_CASE_METHOD(Divided, "Quiet snapshot: only writes to other slots pass an MGET", "[joint-order]") {
+  say("MGET a b\r\nINCR c\r\nINCR a");
+  CHECK(serve(":1\r\n", 2) == Heard{"INCR c"});
+  answer_both(5000, 5000);
+  CHECK(serve(":2\r\n", 2) == Heard{"INCR a"});
+  CHECK(rig.read(client) == "*2\r\n+a\r\n+b\r\n:1\r\n:2\r\n");
+}
+
+TEST_CASE_METHOD(Divided, "Split commands: with exec, only plain writes run as a pipeline", "[split-commands]") {
+  rig.split_commands("exec");
+  SECTION("plain") {
+    say("MULTI\r\nSET a 1 EX 9\r\nDEL b c\r\nEXEC");
+    CHECK(serve(":1\r\n", 2) == Heard{"DEL b", "DEL c", "SET a"});
+    CHECK_THAT(rig.read(client), Catch::EndsWith("*2\r\n:1\r\n:2\r\n"));
+  }
+  SECTION("others") {
+    say(concat("MULTI\r\nSET a 1\r\n", GENERATE("SET b 1 NX", "INCR b"), "\r\nEXEC"));
+    CHECK(serve("*0\r\n", 2) == Heard{"EXEC"});
+  }
 }
 
 }  // namespace

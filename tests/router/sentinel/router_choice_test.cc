@@ -58,6 +58,15 @@ TEST_CASE("RouterChoice: clients are spread evenly, and only those of a failed r
   }
 }
 
+TEST_CASE("RouterChoice: clients go to the routers beside the home while any is healthy", "[clients-near-home]") {
+  std::vector routers = {router_at(1), router_at(2), router_at(3)};
+  routers[1].is_preferred = routers[2].is_preferred = true;
+  CHECK(shares_of(choice_at(1, routers)).size() == 2);
+  CHECK_FALSE(shares_of(choice_at(1, routers)).contains("10.0.0.1"));
+  routers[1].state = routers[2].state = ListedState::recovering;
+  CHECK(shares_of(choice_at(1, routers)).at("10.0.0.1") == kChoosingClients);
+}
+
 TEST_CASE("RouterChoice: a router that does not serve names itself only if no other is up", "[sentinel-drain]") {
   using Shares = std::map<std::string, int>;
   RouterChoice choice = choice_at(1, {router_at(1), router_at(2, ListedState::recovering)});

@@ -99,10 +99,6 @@ std::vector<Slot> slots_in_use() {
   return slots;
 }
 
-bool has_unsharded_rule(const std::vector<std::string>& rules) {
-  return std::ranges::count(rules, protocol::kUnshardedRule) != 0;
-}
-
 std::vector<std::string_view> tags_by_rules(const std::string& key, const Notebook& notebook) {
   std::vector<std::string_view> tags;
   if (notebook.sharding == Sharding::never) return tags;
@@ -120,7 +116,7 @@ std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook) {
   std::vector<Loss> losses;
   // The placement rules in force decided where such a key was, so it may have been lost with either slot.
   const std::vector<std::string_view> tags = tags_by_rules(key, notebook);
-  const Slot slot = notebook.sharding == Sharding::never ? protocol::kUnshardedSlot : protocol::slot_of(key);
+  const Slot slot = notebook.sharding == Sharding::never ? protocol::kHomeSlot : protocol::slot_of(key);
   for (const SlotLoss& lost : notebook.lost_slots) {
     const bool ruled = !tags.empty();
     const bool with_rule =

@@ -120,10 +120,12 @@ struct Notebook {
   // Some node has less memory than it uses, now and then. Where that is so at all, keys may go at any time.
   bool memory_is_short = false;
   bool keys_may_go = false;
-  bool may_be_loading = false;  // the routers have `outage-reply loading`
-  bool keys_move = false;       // by kMovingRules, or because sharding is switched
+  bool splits_commands = false;  // the routers list all commands on keys in split-commands
+  bool may_be_loading = false;   // the routers have `outage-reply loading`
+  bool keys_move = false;        // by kMovingRules, or because sharding is switched
   Sharding sharding = Sharding::always;
-  bool rules_change = false;  // in the newest map
+  bool has_spread_siblings = false;  // see SiblingClient; otherwise it stops when keys are spread
+  bool rules_change = false;         // in the newest map
   // For calls from this time on, every error of a router is a complaint.
   Micros no_errors_from = kNever;
   // For calls from this time on, errors of nodes are complaints too, except MOVED: nothing fails any more, and the ring
@@ -149,7 +151,6 @@ struct Notebook {
 [[nodiscard]] std::string half_of(const std::string& pair, std::string_view half);  // "left" or "right"
 [[nodiscard]] std::string draw_pair(Random& random);
 [[nodiscard]] std::vector<Slot> slots_in_use();
-[[nodiscard]] bool has_unsharded_rule(const std::vector<std::string>& rules);
 // The losses in the notebook that affected this key.
 [[nodiscard]] std::vector<Loss> losses_of(const std::string& key, const Notebook& notebook);
 // An atomic MSET keeps its decision in one of its slots. If every copy of that slot is lost, the other slots roll back

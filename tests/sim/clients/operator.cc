@@ -69,10 +69,14 @@ void Operator::take(const protocol::ReplyValue& reply) {
 // Some of the requests are refused, with "in the ring already" or "no change is under way". That is intended.
 std::vector<std::string> Operator::draw_request() {
   if (moves_keys_ && random_.percent(50)) {
+    if (plan_.switches && has_asked_for_one_slot_ && random_.percent(60)) {
+      // Each spreads some keys of most groups that clients use together, but no key of a ledger.
+      const char* const rule = random_.percent(50) ? "spread:*1" : "spread:*2";
+      return {"RING", "RULES", random_.percent(70) ? "ADD" : "REMOVE", rule, "MOVE"};
+    }
     if (plan_.switches && random_.percent(80)) {
       has_asked_for_one_slot_ = !has_asked_for_one_slot_;
-      return {"RING", "RULES", has_asked_for_one_slot_ ? "ADD" : "REMOVE", std::string(protocol::kUnshardedRule),
-              "MOVE"};
+      return {"RING", "RULES", has_asked_for_one_slot_ ? "ADD" : "REMOVE", std::string(protocol::kHomeRule), "MOVE"};
     }
     const size_t rule = random_.below(std::size(kMovingRules));
     has_asked_for_rule_.at(rule) = !has_asked_for_rule_.at(rule);
@@ -107,7 +111,8 @@ void Operator::ask() {
            : words[1] == "RULES" || words[1] == "LOCKS" ? &Granted::of_placement_rules
                                                         : &Granted::of_the_ring;
   const bool wants_two_copies = words[1] == "COPIES" && words[2] == "2";
-  has_allowed_spreading_ |= wants_two_copies || words[1] == "ADD" || has_unsharded_rule(words);
+  has_allowed_spreading_ |=
+      wants_two_copies || words[1] == "ADD" || std::ranges::any_of(words, protocol::concerns_home);
   has_lowered_copies_ |= wants_two_copies || words[1] == "REMOVE";
   const std::vector<std::string_view> views(words.begin(), words.end());
   if (std::string* out = transport_.output(conn_)) protocol::append_request(*out, views);

@@ -29,7 +29,7 @@ class Operator final : public Process {
     std::vector<Address> routers;    // it connects to any of them
     std::vector<std::string> nodes;  // all of them, in the ring or not
     Micros think_most = 1500 * kMicrosPerMilli;
-    bool switches = false;  // most of its moves of keys switch sharding off or on
+    bool switches = false;  // most of its moves of keys switch sharding off or on, or spread a kind
     bool begins_unsharded = false;
   };
   Operator(Plan plan, Transport& transport, Random& random);

@@ -82,6 +82,11 @@ void SpanningClient::call() {
   if (choice < 4) return ask({{"KEYS", "ghost*"}, {"EXISTS", "account0"}}, Call::look_for_ghost);
   if (choice < 6) return ask({{"EXISTS", "ghost"}}, Call::look_for_ghost);
   if (choice < 32) return transfer();
+  if (choice < 39 && !notebook_.splits_commands) {
+    Command sum = {"MGET"};
+    sum.insert(sum.end(), kAccounts.begin(), kAccounts.end());
+    return ask({sum}, Call::sum);
+  }
   if (choice < 45) return ask(reads_of("GET", kAccounts), Call::sum);
   if (choice < 55) return pipeline_lists();
   if (choice < 75) return use_lists(false);

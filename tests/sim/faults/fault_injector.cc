@@ -609,7 +609,7 @@ bool FaultInjector::lose_chain() {
   // The keys of a {tag} move one by one in a switch. The histories cannot express the loss of only some of them.
   if (!hosts_.is_always_sharded() && leader->state().ring().rules_change().since != 0) return false;
   const std::vector<Slot> slots =
-      has_unsharded_rule(leader->state().ring().rules()) ? std::vector<Slot>{protocol::kUnshardedSlot} : slots_in_use();
+      leader->state().ring().is_unsharded() ? std::vector<Slot>{protocol::kHomeSlot} : hosts_.watched_slots();
   const Slot slot = slots[world_.random().below(slots.size())];
   const std::vector<MemberId> chain = leader->state().ring().range_of(slot).chain;
   for (const HostId host : hosts_.nodes()) {

@@ -25,7 +25,7 @@ class PowerCuts::KeyMove {
   }
 
   void begin() {
-    const std::string rule(hosts_.is_always_sharded() ? kRule : protocol::kUnshardedRule);
+    const std::string rule(hosts_.is_always_sharded() ? kRule : protocol::kHomeRule);
     const auto has_rule = [&] { return std::ranges::count(cuts_.ring()->rules(), rule) != 0; };
     const bool had_rule = has_rule();
     cuts_.order_ = {"RING", "RULES", had_rule ? "REMOVE" : "ADD", rule, "MOVE"};

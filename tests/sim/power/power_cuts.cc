@@ -572,7 +572,7 @@ bool PowerCuts::is_whole() const {
 
 std::vector<HostId> PowerCuts::servers() const { return hosts_.servers(); }
 
-Slot PowerCuts::current_slot(Slot sharded) const { return cluster_.is_unsharded_ ? protocol::kUnshardedSlot : sharded; }
+Slot PowerCuts::current_slot(Slot sharded) const { return cluster_.has_home_ ? protocol::kHomeSlot : sharded; }
 
 HostId PowerCuts::any_member() {
   const Slot slot = current_slot(protocol::slot_of(ledgers_[random_.below(ledgers_.size())].key(0)));

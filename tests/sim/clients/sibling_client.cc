@@ -1,4 +1,4 @@
-#include "tests/sim/clients/unsharded_client.h"
+#include "tests/sim/clients/sibling_client.h"
 
 #include <algorithm>
 
@@ -11,10 +11,10 @@ constexpr int64_t kSiblingKeys = 4;
 
 }  // namespace
 
-RouterClient::Command UnshardedClient::draw() {
+RouterClient::Command SiblingClient::draw() {
   if (!has_selected_) return {"SELECT", "2"};
-  // A move does not begin while these commands keep coming [move-waits-for-visits].
-  if (!notebook_.keys_move && !notebook_.rules_change && random_.percent(4))
+  // With spread keys, these commands take long to simulate.
+  if (random_.below(1000) < (notebook_.sharding == Sharding::never && !notebook_.rules_change ? 40 : 2))
     return random_.percent(50) ? Command{"FLUSHDB"} : Command{"SWAPDB", "2", "3"};
   Command command = {any({"MSET", "MSET", "MGET", "MGET", "MGET", "EXISTS", "DEL"})};
   const std::string value = concat(notebook_.calls++);
@@ -25,21 +25,23 @@ RouterClient::Command UnshardedClient::draw() {
   return command;
 }
 
-void UnshardedClient::call() {
-  if (notebook_.sharding != Sharding::never) return stop_calling();
+void SiblingClient::call() {
+  if (notebook_.sharding != Sharding::never && !notebook_.has_spread_siblings) return stop_calling();
   const Command command = draw();
   verb_ = command.front();
   send(command);
 }
 
-void UnshardedClient::take_reply(const protocol::ReplyValue& reply) {
+void SiblingClient::take_reply(const protocol::ReplyValue& reply) {
   if (reply.kind == protocol::ReplyValue::Kind::error) return static_cast<void>(accepts(reply));
   has_selected_ = true;
   const auto differs = [&](const protocol::ReplyValue& item) { return item.text != reply.items.front().text; };
   const bool counts_a_part = reply.kind == protocol::ReplyValue::Kind::integer && reply.integer % kSiblingKeys != 0;
-  if (notebook_.sharding == Sharding::never && (counts_a_part || std::ranges::any_of(reply.items, differs))) {
-    notebook_.complaints.push_back(concat("[one-slot] client ", plan_.id, " from ", asked_at_, " to ", world_time_,
-                                          ": ", verb_, " has seen a part of another command"));
+  const bool are_together =
+      notebook_.sharding == Sharding::never || (notebook_.has_spread_siblings && notebook_.lost_slots.empty());
+  if (are_together && (counts_a_part || std::ranges::any_of(reply.items, differs))) {
+    notebook_.complaints.push_back(concat("[all-or-nothing] client ", plan_.id, " from ", asked_at_, " to ",
+                                          world_time_, ": ", verb_, " has seen a part of another command"));
   }
 }
 

@@ -1,6 +1,6 @@
-// A simulated client that checks which commands are atomic without sharding [one-slot]. All these clients write a few
-// keys only together, by MSET, DEL, FLUSHDB and SWAPDB, in two databases of their own. Other clients may send FLUSHALL.
-// So MGET, EXISTS and DEL must find all of these keys or none. The client stops when the keys are spread.
+// A simulated client that checks that commands on several keys are atomic [all-or-nothing]. All these clients write a
+// few keys only together, by MSET, DEL, FLUSHDB and SWAPDB, in two databases of their own. Other clients may send
+// FLUSHALL. So MGET, EXISTS and DEL must find all of these keys or none, unless some of them were lost with their slot.
 //
 // Thread-safety: none.
 #pragma once
@@ -11,7 +11,7 @@
 
 namespace chainring::sim {
 
-class UnshardedClient final : public RouterClient {
+class SiblingClient final : public RouterClient {
  public:
   using RouterClient::RouterClient;
 
