@@ -3,7 +3,7 @@
 Three nodes run as under `chainring host`, without sharding and with routers inside. A second cluster has sharding.
 Chainring has three copies, and the peer has two replicas. The workers have a host of their own, which is equally far
 from all servers. bench/README.md says what a job is. With --move as the first argument, it measures how a new placement
-rule moves the keys of a busy queue.
+rule moves the keys of a busy queue. With --grown, it compares three hosts with more.
 """
 
 import argparse
@@ -28,7 +28,7 @@ from harness import BINARY, wait_for
 from journal import Failure
 from manual import add_write_option, write_parts
 from network import Network
-from processes import Server, ShippedHostCluster
+from processes import Cluster, Server, ShippedHostCluster
 from shipped import chart_megabytes
 from slices import Figures, Rounds, alternate
 from tables import OURS, markdown, number, with_legend
@@ -62,12 +62,14 @@ def has_routers_inside(options: argparse.Namespace) -> bool:
 class Bench(contextlib.ExitStack):
     """The hosts and the servers of all sides. Each side has its own hosts, so that their ports cannot collide."""
 
-    def __init__(self, options: argparse.Namespace, programs: dict[str, str], peers: Sequence[servers.Peer]) -> None:
+    def __init__(self, options: argparse.Namespace, programs: dict[str, str], peers: Sequence[servers.Peer],
+                 hosts: int = 0) -> None:
+        """By default, there are as many `hosts` as the programs and the peers need."""
         super().__init__()
         self.options = options
         self.programs = programs
         self.peers = peers
-        self.network = Network(1 + len(self.programs) * options.nodes + 3 * len(peers))
+        self.network = Network(hosts or 1 + len(self.programs) * options.nodes + 3 * len(peers))
         self.unused_hosts = iter(self.network.hosts)
         self.workers_host = next(self.unused_hosts)
         self.sides: list[Side] = []
@@ -78,24 +80,31 @@ class Bench(contextlib.ExitStack):
 
     def start(self, memory_scale: int = 1) -> None:
         for name, program in self.programs.items():
-            self.start_chainring(name, program, memory_scale)
+            # The earlier program has separate routers, because it may know no other layout.
+            cluster = self.make_cluster(self.options.nodes, name != OURS, name in (OURS, SHARDED), program,
+                                        memory_scale)
+            cluster.start(cluster.members)
+            wait_for("the cluster", cluster.is_whole, every=0.1)
+            self.sides.append(Side(name, cluster.role("router"), list(cluster.members.values())))
         for peer in self.peers:
             replicas = Replicas(list(itertools.islice(self.unused_hosts, 3)), self.directory(), peer)
             self.callback(replicas.end)
             replicas.start()
             self.sides.append(Side(peer.name, [replicas.entrance()], replicas.servers))
 
-    def start_chainring(self, name: str, program: str, memory_scale: int) -> None:
+    def make_cluster(self, nodes: int, is_sharded: bool, may_pair: bool = True, program: str = BINARY,
+                     memory_scale: int = 1) -> Cluster:
+        """Starts no process. With `may_pair`, the routers are inside the nodes if the options allow that."""
         options = self.options
-        hosts = list(itertools.islice(self.unused_hosts, options.nodes))
+        hosts = list(itertools.islice(self.unused_hosts, nodes))
         # The long lease keeps a busy machine from causing a failover.
         cluster = ShippedHostCluster(hosts, self.directory(),
                                      [self.workers_host] if options.local_router else hosts[:3],
                                      group=("--placement-rules", "") if options.no_rules else (),
-                                     initial_nodes=options.nodes, settings=("--lease-ms", "2000"), scale=memory_scale)
-        if name == OURS and SHARDED in self.programs:
+                                     initial_nodes=nodes, settings=("--lease-ms", "2000"), scale=memory_scale)
+        if not is_sharded:
             cluster.begin_unsharded()
-        if name in (OURS, SHARDED) and has_routers_inside(options):
+        if may_pair and has_routers_inside(options):
             cluster.put_routers_inside()
             for member in (*cluster.role("node"), *cluster.role("router")):  # Each role takes half of its limit.
                 member.limit_memory(2 * memory_scale * chart_megabytes(member.role))
@@ -107,9 +116,7 @@ class Bench(contextlib.ExitStack):
             router.set_option("--port", router.port)
             router.set_option("--workers", options.router_workers)
         self.callback(cluster.end)
-        cluster.start(cluster.members)
-        wait_for("the cluster", cluster.is_whole, every=0.1)
-        self.sides.append(Side(name, cluster.role("router"), list(cluster.members.values())))
+        return cluster
 
     def round_trip_ms(self) -> float:
         """The median time of a PING from the workers' host to another host."""
@@ -147,7 +154,7 @@ class Bench(contextlib.ExitStack):
                                               side.entrances)) for side in self.sides]
             for side, crew in zip(self.sides, crews):
                 with side.entrances[0].client(WAIT_SECONDS_MAX) as client:
-                    client.call("FLUSHALL")
+                    client.call("FLUSHDB")
                 crew.start(self.workers_host)
                 self.run_slice(side, crew, FIRST_WARM_SECONDS)
             rounds = alternate({side.name: functools.partial(self.run_slice, side, crew)
@@ -170,17 +177,15 @@ def cells(rounds: Rounds, other: str, round_trip_ms: float) -> Iterator[str]:
         yield str(rounds.ratio(figure, OURS, other))
     yield from (percent(rounds.median("busy", side)) for side in (OURS, other))
     yield from map(delays, (OURS, other))
-    if SHARDED in rounds[0]:
-        yield from (str(rounds.ratio(figure, SHARDED, other)) for figure in ("rate", "cpu"))
-        yield delays(SHARDED)
+    yield from (str(rounds.ratio(figure, SHARDED, other)) for figure in ("rate", "cpu"))
+    yield delays(SHARDED)
 
 
 def report(bench: Bench, conditions: str) -> None:
     """Prints each row as soon as it is measured, so that a failure does not lose the earlier ones."""
     options, round_trip_ms, delay_shares = bench.options, bench.round_trip_ms(), []
     queues, others = list[list[str]](), list[list[str]]()
-    is_unsharded = SHARDED in bench.programs
-    header = HEADER + (SHARDED_HEADER if is_unsharded else [])
+    header = HEADER + SHARDED_HEADER
     print(markdown(header, []), end="", flush=True)
     for name, workers in itertools.product(options.applications or APPLICATIONS, options.workers or WORKERS):
         rounds = bench.measure(APPLICATIONS[name], workers)
@@ -194,7 +199,7 @@ def report(bench: Bench, conditions: str) -> None:
         routers += f" with `workers {options.router_workers}`"
     if has_routers_inside(options):
         routers = "a router inside each"
-    sharding = "It runs with `sharding no`, unless the column says otherwise. " if is_unsharded else ""
+    sharding = "It runs with `sharding no`, unless the column says otherwise. "
     legend = (
         f"A ratio is Chainring's figure divided by the peer's, with its 95 % interval. Chainring has {options.nodes} "
         f"nodes, {routers}, and {'no' if options.no_rules else 'the default'} placement rules. {sharding}Hosts are "
@@ -217,8 +222,6 @@ def command_line() -> argparse.ArgumentParser:
                         help="for the rounds of a row, of which there are at least six (default: %(default)s)")
     parser.add_argument("--delay-ms", type=float, default=0.5,
                         help="between two hosts, in each direction (default: %(default)s)")
-    parser.add_argument("--nodes", type=int, choices=range(3, NODES_MAX + 1), default=3, metavar="N",
-                        help="each on its own host (default: %(default)s)")
     parser.add_argument("--router-workers", type=servers.positive, default=1, metavar="N",
                         help="the processes of each router (default: %(default)s)")
     parser.add_argument("--local-router", action="store_true",
@@ -227,6 +230,7 @@ def command_line() -> argparse.ArgumentParser:
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
     add_write_option(parser)
     servers.add_peer_option(parser, "redis")
+    parser.set_defaults(nodes=3)
     return parser
 
 
@@ -249,8 +253,7 @@ def main() -> None:
         parser.error("the peers must differ in their name or version")
     enter_namespaces()
     conditions = servers.conditions(peers)
-    # `chainring host` shards a cluster that has more nodes than copies.
-    programs = dict.fromkeys([OURS, SHARDED] if options.nodes == 3 else [OURS], BINARY)
+    programs = dict.fromkeys([OURS, SHARDED], BINARY)
     if options.before:
         programs[BEFORE] = options.before
     try:

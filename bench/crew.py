@@ -21,6 +21,7 @@ NODE = "node", str(PROGRAMS / "worker.js")
 PHP = "php", str(PROGRAMS / "worker.php")
 WAIT_SECONDS_MAX = 120
 POLL_SECONDS = 0.004
+LAST_WORDS_SECONDS = 1  # A worker may still be printing its error.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -104,6 +105,7 @@ class Crew(contextlib.ExitStack):
         except Failure as failure:
             raise Failure(f"{self.name}: {failure}") from None
         if os.fstat(self.output.fileno()).st_size or any(process.poll() for process in self.processes):
+            time.sleep(LAST_WORDS_SECONDS)
             raise Failure(f"{self.name}: a worker failed\n{(self.directory / 'output').read_text(errors='replace')}")
 
     def wait(self, what: str, condition: Callable[[], bool]) -> None:

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # ./dev bench [PART...] [--seconds S] [--before PROGRAM] [--write]: speed beside Redis; --help lists the parts.
 # ./dev bench count [LOAD...] [--nodes N]: instructions, copied bytes and the kernel's work for each request and role.
-# ./dev bench nodes [LOAD...] [--before PROGRAM]: the CPU time of a request with 3, 6 and 12 nodes.
+# ./dev bench nodes [LOAD...] [--before PROGRAM]: the CPU time of keys at home and spread, on 3 to 12 nodes.
 # ./dev bench zones: the latency of reads in three zones, and the bytes that cross zones, beside Redis.
 # ./dev bench applications [APPLICATION...]: job queues and caches on hosts that are apart, beside Redis; see --help.
+# ./dev bench applications --grown [--nodes N] [--live]: the libraries on more hosts, beside a spread cache.
 # ./dev bench applications --move [QUEUE...]: the suggested placement rule moves the keys of a long, busy queue.
 # ./dev bench applications --move keys [CASE...] [--keys N]: a switch of sharding spreads all keys, and gathers them.
 # ./dev bench hops: allocations and copies on each hop of a write.
@@ -89,6 +90,7 @@ if [[ ${1:-} == applications ]]; then
   export NODE_PATH=$PWD/build/clients/node_modules
   export PYTHONPATH=tests/cluster:tests/torture
   if [[ ${2:-} == --move ]]; then exec /usr/bin/python3 bench/applications_move.py "${@:3}"; fi
+  if [[ ${2:-} == --grown ]]; then exec /usr/bin/python3 bench/applications_grown.py "${@:3}"; fi
   exec /usr/bin/python3 bench/applications.py "${@:2}"
 fi
 case ${1:-} in

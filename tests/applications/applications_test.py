@@ -1,7 +1,8 @@
 """Applications and their libraries as people have them, with their defaults, through two routers over three nodes: to
 them it is one Redis. At the end all of them run together while a node is killed and another one is added.
 
-With --unsharded, the cluster begins with `sharding no`, and the added node makes it spread its keys.
+With --unsharded, the cluster has `sharding no`, and a cache fills most of its memory. The added node makes it spread
+that cache, and nothing else.
 """
 
 import json
@@ -20,6 +21,7 @@ from shipped import ShippedCluster, enter_private_network
 enter_private_network()
 
 IS_UNSHARDED = "--unsharded" in sys.argv
+CACHE_KEYS, CACHE_DATABASE = 5000, 15  # No application uses or flushes that database.
 CLUSTER = ShippedCluster("--routers", 2, *("--sharding", "no") * IS_UNSHARDED)
 
 
@@ -71,6 +73,8 @@ class Applications(unittest.TestCase):
             programs = [self.begin(name, go_on.name) for name in PROGRAMS]
             for program in programs:  # a node that dies before they are at work shows nothing
                 program.play_on(1)
+            if IS_UNSHARDED:
+                self.fill_a_cache()
             self.lose_a_node()
             self.add_a_node()
             for program, played in [(program, program.rounds()) for program in programs]:
@@ -78,6 +82,13 @@ class Applications(unittest.TestCase):
         for program in programs:
             with self.subTest(program.name):
                 program.check()
+
+    def fill_a_cache(self):
+        with CLUSTER.client() as client:
+            client.call("SELECT", CACHE_DATABASE)
+            for first in range(0, CACHE_KEYS, 100):
+                client.call("MSET", *(word for number in range(first, first + 100)
+                                      for word in (f"cache:{number}", os.urandom(4000))))
 
     def lose_a_node(self):
         victim = next(member["id"] for member in status()["members"] if member["name"] == "n2")
@@ -105,9 +116,13 @@ class Applications(unittest.TestCase):
                        capture_output=True, timeout=120)
         wait_for("the ring to come to rest", lambda: status()["reshard"]["state"] == "idle", 60)
         self.assertGreater(commands() - before, 100, "the programs did nothing while a node was added")
-        with CLUSTER.client() as client:
-            wait_for("the keys to be spread", lambda: b"**" not in client.call("RING", "RULES", "LIST")
-                     and b"moving" not in client.call("RING", "RULES", "STATUS"), 60, every=0.5)
+        if IS_UNSHARDED:
+            wait_for("the cache to be spread",
+                     lambda: (now := status())["home"]["spread_kinds"] and not now["keys_moving"], 60, every=0.5)
+            self.assertEqual(status()["home"]["spread_kinds"], ["cache:#"])
+            with CLUSTER.client() as client:
+                client.call("SELECT", CACHE_DATABASE)
+                self.assertEqual(client.call("DBSIZE"), CACHE_KEYS)
 
 
 if __name__ == "__main__":

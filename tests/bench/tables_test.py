@@ -187,6 +187,20 @@ class Writers(unittest.TestCase):
         self.assertEqual(cells("applications", "Keyv 1", "1")[-5:],
                          ["10.0", "5.00", "0.25 (0.25 to 0.25)", "4.00 (4.00 to 4.00)", "20.0"])
 
+    def test_applications_on_more_hosts_are_written_as_ratios_to_three(self):
+        applications = importlib.import_module("applications")
+        figures = {f"{nodes} hosts": {"rate": 3000 / nodes, "cpu": 100 * nodes} for nodes in (3, 4, 12)}
+        bench = self.patch("applications_grown.Bench")
+        bench.return_value.__enter__ = lambda _: mock.Mock(
+            options=bench.call_args.args[0], round_trip_ms=lambda: 2,
+            measure=lambda *_: applications.Rounds(6 * [figures]))
+        self.patch("applications_grown.Hosts",
+                   new=lambda _, nodes: mock.Mock(side=lambda: applications.Side(f"{nodes} hosts", (), ())))
+        self.patch("crew.Application.describe", new=lambda application: application.title.format("1"))
+        self.run_bench("applications_grown", "", "enter_namespaces", idle_shares={"3 hosts": 0.1, "12 hosts": 0.2})
+        self.assertEqual(list(map(manual.figure, cells("grown", "Keyv 1"))),
+                         ["3.00", "1.33", "4.00", "1.33", "4.00", "2.00"])
+
     def test_pipelines_are_written(self):
         self.patch("pipe.Bench.clients_at")
         self.patch("servers.running")
