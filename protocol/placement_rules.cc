@@ -20,8 +20,8 @@ Status refused(std::string_view pattern, std::string_view why) {
                                               pattern.substr(of_locks ? 1 : 0, kShownBytesMax), "' ", why)};
 }
 
-// Whether the first run of letters and digits is more than a word, which may have a number at its end. This decides
-// where stored keys are, so it must never change [spread-rules].
+// Whether the segment is binary, or its first run of letters and digits is more than a word, which may have a number at
+// its end. This decides where stored keys are, so it must never change [spread-rules].
 bool begins_with_id(std::string_view text) {
   constexpr size_t kHexBytesMin = 8, kWordBytesMax = 15;
   bool has_digit = false, is_hex = true;
@@ -35,7 +35,10 @@ bool begins_with_id(std::string_view text) {
     is_hex = is_hex && (is_digit || (lower >= 'a' && lower <= 'f'));
     if (++length > kWordBytesMax) return true;
   }
-  return is_hex && length >= kHexBytesMin;
+  const auto is_control = [](char byte) { return static_cast<uint8_t>(byte) < ' '; };
+  const std::string_view front = text.substr(0, kWordBytesMax + 1);
+  return (is_hex && length >= kHexBytesMin) ||
+         std::ranges::any_of(front.substr(0, front.find(kSegmentEnd)), is_control);
 }
 
 }  // namespace

@@ -228,11 +228,13 @@ std::vector<Chain> target_table(std::span<const Candidate> candidates, uint32_t 
   const std::vector<Candidate> members = sorted_by_name(candidates);
   const uint32_t length = chain_length(members, copies);
   std::vector<Places> kept = remaining(members, in_force);
-  std::vector<Places> chains = PlaceAssignment(members, length, kept, home).build();
-  if (home.value_or(0) > 0 && !std::ranges::is_permutation(chains.front(), kept.front())) {
-    kept.front() = chains.front();  // the weights depend on the members of the home
-    chains = PlaceAssignment(members, length, std::move(kept), home).build();
-  }
+  // The chain of the home follows the real weights. The reduced ones could demand another member in every chain.
+  const bool weighs_home = home.value_or(0) > 0;
+  if (weighs_home && (kept.front().size() != length || !Domains(members, length).allows(kept.front())))
+    kept.front() = PlaceAssignment(members, length, kept, 0.0).build().front();
+  const Places home_chain = kept.front();
+  std::vector<Places> chains = PlaceAssignment(members, length, std::move(kept), home).build();
+  if (weighs_home) chains.front() = home_chain;
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     for (const uint32_t place : chains[slot]) target[slot].push_back(members[place].id);
   }

@@ -439,9 +439,14 @@ void Requests::start_spanning(const session::ClientRequest& request, Micros dead
 }
 
 // `command` is nullptr for a MULTI. REQUIRES: the request is the latest of its client.
-void Requests::submit_spanning(Dispatcher::Submission request, const protocol::LazyTransaction& lazy,
+void Requests::submit_spanning(const Dispatcher::Submission& request, const protocol::LazyTransaction& lazy,
                                const protocol::CommandSpec* command) {
-  if (try_snapshot(request, lazy, placing(), dispatcher_, clients_, now_.mono)) return;
+  if (!try_snapshot(request, lazy, placing(), dispatcher_, clients_, now_.mono))
+    submit_in_round(request, lazy, command);
+}
+
+void Requests::submit_in_round(Dispatcher::Submission request, const protocol::LazyTransaction& lazy,
+                               const protocol::CommandSpec* command) {
   if (TrackedRead::try_begin(operations_, clients_, placing(), request, lazy)) return;
   request.place = contended_keys_.choose_home(lazy, request.bytes.size(), placing(), request.place);
   lines_.add({Needs::round, request, command});

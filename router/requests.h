@@ -137,7 +137,9 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool writes_data(const protocol::CommandSpec& command) const;  // REQUIRES: the request is in plan_
   [[nodiscard]] std::vector<Place> places_of_transaction(Place first, const protocol::LazyTransaction& lazy);
   // REQUIRES: `lazy` has the commands of the request. It may lack the texts that EvalTexts has added.
-  void submit_spanning(Dispatcher::Submission request, const protocol::LazyTransaction& lazy,
+  void submit_spanning(const Dispatcher::Submission& request, const protocol::LazyTransaction& lazy,
+                       const protocol::CommandSpec* command);
+  void submit_in_round(Dispatcher::Submission request, const protocol::LazyTransaction& lazy,
                        const protocol::CommandSpec* command);
   [[nodiscard]] uint16_t lone_spanning_flags(const Dispatcher::Submission& request) const;
   void submit_guarded(std::string_view guard, Dispatcher::Submission request, const protocol::LazyTransaction& lazy);

@@ -58,7 +58,7 @@ void Requests::returned(const Dispatcher::Submission& request, Dispatcher::Retur
     case Dispatcher::Return::declined:
       const bool is_command = (request.flags & protocol::kRequestSingle) != 0;
       const protocol::LazyTransaction lazy(request.bytes, request.db);
-      return submit_spanning(request, lazy, is_command ? &parse_again(only_command_of(request.bytes)) : nullptr);
+      return submit_in_round(request, lazy, is_command ? &parse_again(only_command_of(request.bytes)) : nullptr);
   }
 }
 

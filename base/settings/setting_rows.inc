@@ -131,7 +131,8 @@ SETTING(sharding, "sharding", boolean, cluster, .roles = kCoordinator, .initial 
     .doc = "Whether a new cluster spreads all its keys. With no, they stay at home, apart from the kinds that fill the "
            "memory. Under chainring host, the default is no, except for a pure cache with one copy. An existing "
            "cluster is switched with chainring reshard.")
-SETTING(auto_spread, "auto-spread", boolean, cluster, .roles = kNode, .initial = "yes", .live = true, .shared = true,
+SETTING(auto_spread, "auto-spread", boolean, cluster, .roles = kDataPath, .initial = "yes", .live = true,
+    .shared = true,
     .doc = "Whether the cluster spreads the largest kinds of keys by itself, when its home has outgrown its share of "
            "the memory.")
 SETTING(placement_rules, "placement-rules", text, cluster, .roles = kCoordinator,

@@ -61,6 +61,8 @@ std::string spreading_text(const client::PlanReport::Spreading& spreading) {
                  " stay at home, and cost what they do now.\n", kinds_text(spreading.kinds), move);
   }
   if (spreading.stays_too_large) out += "So much stays at home that the new memory is not fully used.\n";
+  if (spreading.stays_too_large && spreading.suggested.empty())
+    out += "chainring top shows what fills it. A single key cannot be spread, and neither can the keys of one {tag}.\n";
   if (spreading.suggested.empty()) return out;
   return concat(out, "These collections stay at home, because they may belong to a queue. To spread one, run\n",
                 "chainring rules add '", protocol::kSpreadRuleMark, printable(spreading.suggested.front().pattern),

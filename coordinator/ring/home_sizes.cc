@@ -60,6 +60,16 @@ std::optional<double> home_share(const RingState& ring, const WorkerCounts& work
   return std::min(kOfEvenLoad * std::min(even, most), kOfRest * (1 - std::min(even, most)));
 }
 
+bool outgrows_one_chain(const RingState& ring, const WorkerCounts& workers) {
+  const RingChange& change = ring.reshard().change();
+  const auto is_added = [&](const RingChange::Undo& before) {
+    const Member* const member = ring.members().newest(before.name);
+    return !before.placed && member != nullptr && member->placed;
+  };
+  if (ring.copies() >= change.undo_copies && std::ranges::none_of(change.undo, is_added)) return false;
+  return !ring.ranges().empty() && home_share(ring, workers).has_value();
+}
+
 bool is_pure_cache(const RingState& ring, const MemoryByMember& memory) {
   const auto has_log = [&](const protocol::TableRange& range) { return ring.stop().append_logs.any_of(range.chain); };
   if (ring.copies() != 1 || std::ranges::any_of(ring.ranges(), has_log)) return false;

@@ -28,6 +28,9 @@ struct HomeSizes {
 // members of the target make up only one chain. REQUIRES: there are ranges.
 [[nodiscard]] std::optional<double> home_share(const RingState& ring, const WorkerCounts& workers);
 
+// Whether the change in progress adds a member or lowers `copies`, and leaves more running members than a chain has.
+[[nodiscard]] bool outgrows_one_chain(const RingState& ring, const WorkerCounts& workers);
+
 // `traits` has the protocol::NodeTrait bits of all members [cluster-clients-spread].
 [[nodiscard]] inline bool has_cluster_clients(uint8_t traits) {
   return (traits & protocol::kWasAskedForSlots) != 0 && (traits & protocol::kServesDirectKeys) != 0;

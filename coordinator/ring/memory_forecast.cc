@@ -208,7 +208,7 @@ MemberMemory memory_of(const protocol::NodeLoad& load) {
           stored.kept_max,
           std::move(stored.largest),
           stored.has_kept_copies,
-          load.keys,
+          std::max(load.held_keys, load.keys),
           load.traits};
 }
 

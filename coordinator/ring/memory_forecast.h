@@ -25,7 +25,7 @@ struct MemberMemory {
   uint64_t kept_max = 0;   // with more of them, it accepts no more copies
   std::vector<protocol::SlotBytes> largest = {};
   bool has_kept_copies = false;
-  uint64_t headed_keys = 0;
+  uint64_t keys = 0;
   uint8_t traits = 0;  // of protocol::NodeTrait
 };
 // A member without an entry counts as having no limit, and says nothing about the size of its slots.

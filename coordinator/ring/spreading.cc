@@ -36,16 +36,6 @@ Spreading::All reason_to_spread_all(const RingState& ring, const TargetPlanner& 
 
 }  // namespace
 
-bool outgrows_one_chain(const RingState& ring, const WorkerCounts& workers) {
-  const RingChange& change = ring.reshard().change();
-  const auto is_added = [&](const RingChange::Undo& before) {
-    const Member* const member = ring.members().newest(before.name);
-    return !before.placed && member != nullptr && member->placed;
-  };
-  if (ring.copies() >= change.undo_copies && std::ranges::none_of(change.undo, is_added)) return false;
-  return !ring.ranges().empty() && home_share(ring, workers).has_value();
-}
-
 bool spreads_by_itself(const RingState& ring, const MemoryByMember& memory) {
   return (traits_of_ring(ring, memory) & protocol::kSpreadsNothing) == 0;
 }

@@ -13,9 +13,6 @@
 
 namespace chainring::coordinator {
 
-// Whether the change in progress adds a member or lowers `copies`, and leaves more running members than a chain has.
-[[nodiscard]] bool outgrows_one_chain(const RingState& ring, const WorkerCounts& workers);
-
 // Whether no running member has auto-spread no.
 [[nodiscard]] bool spreads_by_itself(const RingState& ring, const MemoryByMember& memory);
 

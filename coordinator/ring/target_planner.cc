@@ -231,10 +231,14 @@ uint16_t TargetPlanner::assumed_home(const RingState& ring, double spread) const
 }
 
 // [home-is-pinned]. After a move of keys it looks at once, because the slots of a growing ring have waited for that.
+// So does a new leader of such a ring, which may have missed the move.
 std::optional<TargetEntry> TargetPlanner::rebalance(const RingState& ring, Micros now) {
   constexpr int kNoticedPermille = 10;
-  const bool have_keys_moved = std::exchange(saw_keys_move_, ring.is_moving_keys()) || !ring.has_home();
+  if (!std::exchange(has_planned_, true)) is_home_unweighed_ = outgrows_one_chain(ring, workers_);
+  is_home_unweighed_ |= ring.is_moving_keys();
   if ((!ring.has_home() && ring.home_permille() == 0) || ring.is_moving_keys() || !weighs_home_) return std::nullopt;
+  if (is_home_unweighed_ && !home_sizes(ring, memory_)) return std::nullopt;
+  const bool have_keys_moved = std::exchange(is_home_unweighed_, false) || !ring.has_home();
   if (!have_keys_moved && now < weigh_home_at_) {
     if (ring.members().placed_count() > ring.copies()) next_check_ = std::min(next_check_, weigh_home_at_);
     return std::nullopt;

@@ -88,7 +88,8 @@ class TargetPlanner {
   Micros review_at_ = kNever;
   bool weighs_home_ = true;
   Micros weigh_home_at_ = 0;
-  bool saw_keys_move_ = false;
+  bool has_planned_ = false;
+  bool is_home_unweighed_ = false;            // since keys have moved
   std::optional<uint16_t> weighed_permille_;  // for which a new target was last found not to be worth its moves
   Micros next_check_ = kNever;
 };

@@ -127,14 +127,14 @@ std::string_view reason_name(Spreading::All reason) {
 PlanReport::Spreading planned_spreading(const RingState& ring, const MemoryByMember& memory, const Spreading& found) {
   const ring::Chain& chain = ring.range_of(protocol::kHomeSlot).chain;
   const HomeSizes sizes = home_sizes(ring, memory).value_or(HomeSizes());
-  double keys = 0;  // at home; spread keys are taken to be as large as these
-  for (const auto& [id, figures] : memory) {
-    const Member* const member = ring.member(id);
-    if (member != nullptr && member->is_there())
-      keys += static_cast<double>(std::min(figures.headed_keys, figures.stored));
-  }
   const auto bytes = static_cast<double>(sizes.home);
-  if (!ring.is_unsharded()) keys *= bytes / static_cast<double>(sizes.all + 1);
+  double keys = 0;  // at home; spread keys are taken to be as large as these
+  for (const MemberId id : chain) {
+    const auto known = memory.find(id);
+    if (known == memory.end() || known->second.stored == 0) continue;
+    const double part = ring.is_unsharded() ? 1 : bytes / static_cast<double>(known->second.stored);
+    keys = std::max(keys, part * static_cast<double>(std::min(known->second.keys, known->second.stored)));
+  }
   const auto reports_of = [&](const Spreading::Kinds& kinds) {
     std::vector<KindReport> reports;
     for (const protocol::HomeCensus::Kind& kind : kinds) {
@@ -172,14 +172,16 @@ std::optional<int64_t> capacity_percent(const RingState& ring, const MemoryByMem
   return std::llround(100 * before / after);
 }
 
-// Registers a node that is like the newest one of the ring, on a new host in the smallest zone. Returns its addition.
+// Registers a node that is like the newest one of the ring, in the smallest zone. It gets a new host, unless several
+// nodes all share one. Returns its addition.
 ReshardEntry imagine_node(const std::string& name, RingState& ring, TargetPlanner& targets) {
   protocol::NodeLoad load;
-  std::map<std::string, size_t> zones;
+  std::map<std::string, size_t> zones, hosts;
   for (const Member& member : ring.members()) {
     const auto known = targets.memory().find(member.listed.id);
     if (!member.in_target() || known == targets.memory().end()) continue;
     ++zones[member.listed.failure_zone];
+    ++hosts[member.listed.failure_host];
     load.memory_max = known->second.max;
     load.evicts = known->second.evicts;
     load.traits = known->second.traits;
@@ -187,12 +189,13 @@ ReshardEntry imagine_node(const std::string& name, RingState& ring, TargetPlanne
     load.workers = std::clamp<uint32_t>(targets.workers().at(member.listed.id), 1, kMembersMax);
   }
   const auto smallest = std::ranges::min_element(zones, {}, [](const auto& zone) { return zone.second; });
+  const bool shares_host = hosts.size() == 1 && hosts.begin()->second > load.workers;
+  const std::string host = shares_host ? hosts.begin()->first : concat("the host of ", name);
   for (uint32_t worker = 1; worker <= load.workers; ++worker) {
     Incarnation unused = 1;
     while (ring.members().find(unused) != nullptr) ++unused;
-    ring.apply(RegisterEntry{load.workers == 1 ? name : concat(name, '-', worker), unused, name, 1,
-                             concat("the host of ", name), smallest == zones.end() ? "" : smallest->first,
-                             ring::Candidate().weight});
+    ring.apply(RegisterEntry{load.workers == 1 ? name : concat(name, '-', worker), unused, name, 1, host,
+                             smallest == zones.end() ? "" : smallest->first, ring::Candidate().weight});
     if (const Member* const added = ring.members().find(unused)) targets.on_load(added->listed.id, load);
   }
   return load.workers == 1 ? ReshardEntry{ReshardVerb::add, name}

@@ -282,6 +282,7 @@ RequestSource::Admission DirectClients::admit(Request& request) {
   undone_at_once_.reset();
   if (clients_.users().is_in_use() && !judge_again(request)) return Admission::answered;
   if (request.slot == protocol::kNoSlot) return admit_to_all_slots(request);
+  if (request.key_hash) store_.direct_use |= protocol::kServesDirectKeys;
   if (!request.key_hash && !request.slot_is_fixed && !find_slot(request)) return Admission::answered;
   request.room = clients_.reply_room().room_now(request.to.ticket);
   request.must_fit = request.room != protocol::kAnyRoom;

@@ -8,6 +8,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include "protocol/wire/runs.h"
 #include "router/operation/lone_request.h"
 #include "router/transaction/split_commands.h"
 
@@ -27,6 +28,8 @@ class Flush final : public Operation {
   }
 
  private:
+  static constexpr std::string_view kDone = "+OK\r\n";
+
   [[nodiscard]] bool can_split() const {
     const protocol::Placement& placement = services_.table.placement();
     return next_ == 0 && (!placement.changing() || placement.holds_keys_back());
@@ -38,6 +41,7 @@ class Flush final : public Operation {
     while (next_ < kSlotsOut) submit_next(now);
   }
   void leg_ended(uint32_t, Ending ending, std::string_view reply, Micros now) override {
+    if (is_transaction_ && reply == kDone) return await_heads();
     if (is_transaction_) return is_too_large_to_be_atomic(reply) && can_split() ? start_writes(now) : answer(reply);
     ++ended_;
     const bool done = ending == Ending::replied && !reply.starts_with('-');
@@ -52,9 +56,31 @@ class Flush final : public Operation {
     is_transaction_ = true;
     submit_leg(0, 0, spanning_flags(flags(true) | protocol::kRequestSingle), single_transaction(bytes_), now);
   }
+  // The heads apply the decision after the reply, which takes a while. A read of their slots waits for that, so that
+  // the client's next commands find the cluster ready, and get no invalidation for this one.
+  void await_heads() {
+    SlotsOfLanes slots_of;
+    for (const protocol::TableRange& range : services_.table.message().ranges) {
+      if (Lane* const lane = services_.links.open_lane(range.first))
+        protocol::append_run(slots_of[lane], protocol::SlotRange{range.first, range.last});
+    }
+    awaited_heads_ = slots_of.size();
+    if (awaited_heads_ == 0) return answer(kDone);
+    for (auto& [lane, slots] : slots_of) send_own_call(*lane, 0, std::move(slots), "*1\r\n$6\r\nDBSIZE\r\n");
+  }
+  void call_answered(SlotsCall& call, const protocol::SlotsReply&, std::string_view, Micros now) override {
+    call_lost(call, now);
+  }
+  void call_lost(SlotsCall&, Micros) override {
+    if (--awaited_heads_ == 0) answer(kDone);
+  }
   // Writes that are in flight are given up at their own deadlines, and their results are ignored.
-  void time_passed(Micros) override { answer_error(protocol::errors::kOutcomeUnknown); }
-  [[nodiscard]] Micros next_attempt() const override { return is_transaction_ ? kNever : deadline_; }
+  void time_passed(Micros) override {
+    is_transaction_ ? answer(kDone) : answer_error(protocol::errors::kOutcomeUnknown);
+  }
+  [[nodiscard]] Micros next_attempt() const override {
+    return is_transaction_ && awaited_heads_ == 0 ? kNever : deadline_;
+  }
   void submit_next(Micros now) {
     const uint32_t slot = next_++;
     submit_leg(slot, static_cast<Place>(slot), Leg::write, bytes_, now);
@@ -62,7 +88,7 @@ class Flush final : public Operation {
   // When some slots are empty now and others are not, the client must not be told that the command did not run.
   void settle() {
     if (unknown_ || (flushed_ > 0 && flushed_ < kSlotCount)) return answer_error(protocol::errors::kOutcomeUnknown);
-    answer(error_.empty() ? std::string_view("+OK\r\n") : error_);
+    answer(error_.empty() ? kDone : error_);
   }
 
   const std::string bytes_;
@@ -70,6 +96,7 @@ class Flush final : public Operation {
   Micros timeout_ = 0;
   uint64_t era_ = 0;  // when the writes began
   bool is_transaction_ = false;
+  size_t awaited_heads_ = 0;
   uint32_t next_ = 0;     // the first slot to which no write was sent yet
   uint32_t ended_ = 0;    // slots whose write has ended
   uint32_t flushed_ = 0;  // slots that were flushed

@@ -141,7 +141,11 @@ void Operation::submit_leg(uint32_t leg, Place place, uint16_t leg_flags, std::s
 void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes,
                           std::optional<uint64_t> page) {
   if (refusal_.empty()) refusal_ = services_.clients.judge().refusal_now(ticket_, {bytes});
-  if (!refusal_.empty()) return;
+  if (refusal_.empty()) send_own_call(lane, tag, std::move(slots), bytes, page);
+}
+
+void Operation::send_own_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes,
+                              std::optional<uint64_t> page) {
   auto call = std::find_if(calls_.begin(), calls_.end(), [](const SlotsCall& one) { return one.lane == nullptr; });
   if (call == calls_.end()) {
     calls_.emplace_back();

@@ -168,6 +168,9 @@ class Operation : public session::LegOwner {
   // Calls one head for many slots, with a command that writes nothing. REQUIRES: lane.open().
   void send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes,
                  std::optional<uint64_t> page = {});
+  // The same for a command that needs no right, because the client does not see its reply.
+  void send_own_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes,
+                     std::optional<uint64_t> page = {});
   [[nodiscard]] std::list<SlotsCall>& calls() { return calls_; }  // those that are not in flight any more included
   void forget_calls();
   // Reserves room for the replies to so many further calls, in the place of the last ones [reply-room]. If it returns

@@ -373,7 +373,7 @@ TEST_CASE("parse_command_line: reshard used wrongly, with what is right") {
   CHECK(contains(refused({"reshard", "plan", "ad", "n4"}), "did you mean 'add'?\ntry: chainring reshard plan --help"));
   CHECK(contains(refused({"reshard", "remove"}), "NAME"));
   CHECK(contains(refused({"reshard", "remove"}), "try: chainring reshard remove --help"));
-  CHECK(contains(refused({"reshard", "plan", "add"}), "NAME"));
+  CHECK(contains(refused({"reshard", "plan", "remove"}), "NAME"));
   for (const std::vector<std::string>& wrong : {std::vector<std::string>{"weight", "n1", "0"},
                                                 {"weight", "n1", "10001"},
                                                 {"weight", "n1"},

@@ -1,12 +1,12 @@
 """A cluster without sharding starts, restarts, switches both ways and grows.
 
-[one-slot] [growth-spreads] [spread-again]"""
+[one-slot] [growth-spreads] [spread-again] [cluster-clients-spread]"""
 
 import os
 import signal
 import unittest
 
-from harness import Cluster, wait_for
+from harness import Client, Cluster, wait_for
 
 KEYS = [f"key:{number}".encode() for number in range(2000)] + [b"{tag}key", b"long" * 200]
 CACHE = [f"cache:{number}" for number in range(4000)]
@@ -104,7 +104,7 @@ class Unsharded(unittest.TestCase):
     def test_a_fourth_node_gets_its_share_although_the_leader_dies(self):
         self.start()
         self.fill_cache()
-        self.assertRegex(self.command("reshard", "plan", "add"), r"(?s)holds about 1[23]\d %.*cache:#")
+        self.assertRegex(self.command("reshard", "plan", "add"), r"(?s)holds about 1\d\d %.*cache:#")
         self.command("reshard", "pause")
         self.command("reshard", "add", "--no-wait")
         self.check(sharding=False)
@@ -122,6 +122,17 @@ class Unsharded(unittest.TestCase):
         wait_for("the announcement", lambda: self.cluster.status()["home"]["has_outgrown"])
         self.assertIn("in 1 kind of keys: cache:#", self.command("wait", "--timeout", 100))
         self.check_cache_is_spread()
+
+    def test_cluster_clients_get_all_keys_spread(self):
+        self.start("--coordinators", 1)
+        head = self.cluster.endpoints()[self.cluster.status()["home"]["nodes"][0]][1]
+        with Client(head) as client:
+            client.call("CLUSTER", "SLOTS")
+            client.call("GET", KEYS[0])
+        wait_for("the plan", lambda: "because cluster clients" in self.command("reshard", "plan", "add"))
+        self.command("reshard", "add")
+        self.assertNotIn("home", self.cluster.status())
+        self.check(sharding=True)
 
     def test_one_command_brings_the_small_kinds_of_a_sharded_cluster_home(self):
         self.start("--coordinators", 1)

@@ -242,8 +242,9 @@ TEST_CASE("PlacementRules: a spread key has the slot that it would have without 
   const PlacementRules all = *PlacementRules::compile({"bull:(*):**"});
   const PlacementRules some = *PlacementRules::compile({"bull:(*):**", "**", "spread:job:#", "spread:bull:**"});
   CHECK((some.has_home() && !some.is_unsharded()));
-  for (const std::string& key : std::vector<std::string>{"job:17", "job:9f", "job:deadbeef", "job:a1b", "{job:7}lock",
-                                                         "bull:mail:1", "job:1" + std::string(1000, 'k')}) {
+  for (const std::string& key :
+       std::vector<std::string>{"job:17", "job:9f", "job:deadbeef", "job:a1b", "job:\xac\xed\x05t", "{job:7}lock",
+                                "bull:mail:1", "job:1" + std::string(1000, 'k')}) {
     CAPTURE(key);
     CHECK(some.slot_of(key) == all.slot_of(key));
   }

@@ -101,6 +101,7 @@ TEST_CASE("Router: a node that does not read holds back those who send to it, an
 TEST_CASE("Router: a FLUSHALL that comes to a node that does not read holds back no other client") {
   Rig rig;
   rig.publish(rig.table({2, 1}));
+  rig.split_commands("flushall");
   rig.stop_reading(1);
   const ConnId sender = rig.connect();
   rig.send(sender, sets_of(kParked, 200, 100'000));

@@ -93,6 +93,7 @@ TEST_CASE_METHOD(RoutingLocks, "Router.locks: a MULTI with locks and a keyless s
 }
 
 TEST_CASE_METHOD(RoutingLocks, "Router.locks: keys that match a lock pattern go to the leader", "[lock-patterns]") {
+  rig.split_commands("mget");
   set_rules({ends_in_lock});
   say("MGET job:1:lock job:1");
   CHECK(got(kNoMember) == Lines{"MGET job:1:lock"});

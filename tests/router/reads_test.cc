@@ -188,6 +188,7 @@ TEST_CASE("Router reads: what is one member's own, a lock or a mark to watch is 
 TEST_CASE("Router reads: the legs of MGET and EXISTS go to any member, those of MSET to the heads") {
   Chain chain;
   Rig& rig = chain.rig;
+  rig.split_commands("exists,mget");
   std::vector<std::string> keys;
   for (Slot slot = 0; slot < 60; ++slot) keys.push_back(key_in(slot));
   for (const std::string_view name : {"MGET", "EXISTS"}) {
@@ -333,6 +334,7 @@ TEST_CASE("Router reads: nothing that only a head can tell passes its client's r
 TEST_CASE("Router reads: FLUSHALL waits for its client's read that is out elsewhere") {
   Chain chain;
   Rig& rig = chain.rig;
+  rig.split_commands("flushall");
   const At read = chain.get_at(chain.client, 2);
   rig.request(chain.client, {"FLUSHALL"});
   CHECK(rig.requests(kHead).empty());

@@ -182,6 +182,7 @@ TEST_CASE_METHOD(ReaderRig, "ReplyRoom: KEYS and SCAN wait for slow readers only
 
 TEST_CASE_METHOD(ReaderRig, "ReplyRoom: a reply does not wait for the parts that others have gathered",
                  "[reply-room]") {
+  split_commands("mget");
   const std::string part = concat("*1\r\n$140000\r\n", std::string(140'000, 'v'), "\r\n");
   for (Slot slot = 0; slot < 40; ++slot) request(connect(), {"MGET", test::key_in(slot), test::key_in(16000 + slot)});
   serve(1, part);

@@ -46,7 +46,9 @@ std::string FakeTransport::take_output(ConnId conn, size_t bytes_max) {
   std::string taken = connection.output.substr(0, size);
   connection.output.erase(0, size);
   connection.taken += size;
-  connection.common.erase(connection.common.begin(), connection.common.upper_bound(connection.taken));
+  auto& common = connection.common;
+  for (; !common.empty() && common.begin()->first <= connection.taken; common.erase(common.begin()))
+    connection.common_bytes -= common.begin()->second->size();
   if (connection.system_is_full) connection.backlog_sent += size;
   connection.system_is_full = !connection.output.empty();
   if (!connection.output.empty()) return taken;
@@ -122,6 +124,8 @@ void FakeTransport::write_common(ConnId conn, const SharedBytes& bytes) {
   Connection* const connection = alive(conn);
   if (connection == nullptr) return;
   connection->output.append(bytes.view());
+  if (connection->common.empty()) connection->common_bytes = 0;
+  connection->common_bytes += bytes.size();
   connection->common[connection->taken + connection->output.size()] =
       std::make_shared<SharedBytes>(bytes.another_share());
 }
@@ -129,9 +133,10 @@ void FakeTransport::write_common(ConnId conn, const SharedBytes& bytes) {
 size_t FakeTransport::output_memory(ConnId conn) const {
   const Connection* const connection = alive(conn);
   if (connection == nullptr) return 0;
-  size_t bytes = connection->output.size();
-  for (const auto& [end, part] : connection->common) bytes -= std::min<size_t>(part->size(), end - connection->taken);
-  return bytes;
+  if (connection->common.empty()) return connection->output.size();
+  const auto& [end, first] = *connection->common.begin();
+  const size_t taken_of_first = first->size() - std::min<size_t>(first->size(), end - connection->taken);
+  return connection->output.size() - (connection->common_bytes - taken_of_first);
 }
 
 size_t FakeTransport::unsent(ConnId conn) const {

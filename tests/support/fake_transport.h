@@ -104,6 +104,7 @@ class FakeTransport final : public Transport {
     std::string output;
     uint64_t taken = 0;                                       // of all output
     std::map<uint64_t, std::shared_ptr<SharedBytes>> common;  // the unsent ones, by the position of their end
+    size_t common_bytes = 0;                                  // their sum, if there are any
     bool reading = true;
     bool half_close_allowed = false;
     bool ended = false;  // the other end has closed its sending side

@@ -162,7 +162,8 @@ TEST_CASE("Settings.set: a refusal names the setting, what was given and what is
   Settings settings(kCoordinatorRole);
   CHECK(message_of(settings.set(Setting::port, "70000")) ==
         "port: '70000' is not allowed: expected a whole number from 0 to 65535");
-  CHECK(message_of(settings.set(Setting::on_loss, "panic")) == "on-loss: 'panic' is not allowed: expected wait, empty");
+  CHECK(message_of(settings.set(Setting::on_loss, "panic")) ==
+        "on-loss: 'panic' is not allowed: expected auto, wait, empty");
   CHECK(message_of(settings.set(Setting::save, "60 1")) == "save: '60 1' is not allowed: it is always ''");
   CHECK(message_of(settings.set(Setting::coordinators, "c1")) ==
         "coordinators: 'c1' is not allowed: expected name=host:port,name=host:port, at most 64 of them");

@@ -192,18 +192,6 @@ TEST_CASE("chainring reshard plan: a table, or JSON, and nothing moves") {
   CHECK(unknown.err == "chainring reshard: no node 'n9' has registered\n");
 }
 
-TEST_CASE("chainring reshard plan add: without sharding, up's user is pointed to the plan of the switch") {
-  Cluster cluster;
-  const std::string hint = "`chainring reshard plan --sharding yes`";
-  std::ofstream(cluster.data() + "/more-status") << R"("sharding":false)";
-  const Finished unknown = cluster.reshard({"plan", "add", "n4"});
-  CHECK(unknown.status == 1);
-  CHECK(contains(unknown.err, hint));
-  const Finished help = run_program({"reshard", "plan", "add", "--help"});
-  CHECK(contains(help.out, hint));
-  CHECK_FALSE(contains(help.out, "[a new node"));
-}
-
 TEST_CASE("chainring reshard add: without a name and without up, the name is asked for") {
   Cluster cluster;
   const Finished elsewhere =

@@ -524,6 +524,7 @@ TEST_CASE("SickHosts: the overloaded head of all keys stays in its chain", "[loa
   WitnessFixture f;
   f.ring.apply(RulesEntry{RulesVerb::add, "**"});
   f.ring.apply(f.rules_outcome());
+  f.activate(f.intend({{0, kSlotCount - 1, {2, 1, 3}}}));
   f.late[2] = 100 * kMicrosPerMilli;
   f.load[2].overload.seconds = 5;
   f.load[2].writes = 100'000;

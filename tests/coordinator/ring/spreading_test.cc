@@ -76,6 +76,7 @@ TEST_CASE("Spreading: collections are only suggested", "[collections-by-consent]
   f.step();
   REQUIRE(f.count());
   CHECK_FALSE(f.step().spreading);
+  CHECK_FALSE(ring::contains(f.ring.target().front().chain, 4));  // [home-is-pinned]
   CHECK(f.mover.spreader().finding().suggested.at(0).pattern == "bull:mail:#");
   f.run();
   CHECK(f.ring.is_unsharded());
@@ -174,6 +175,8 @@ TEST_CASE("Spreading: a new worker gets no third copy of all keys", "[growth-spr
   f.add("n1-2");
   f.grant_all();
   REQUIRE(f.wish(ReshardVerb::add_workers, "n1", 2));
+  f.step();
+  REQUIRE(f.count());
   f.go_on();
   CHECK(f.is_preparing());
   CHECK(f.ring.range_of(0).chain.size() == 2);

@@ -168,8 +168,8 @@ TEST_CASE("status_report: load and latency of nodes, and the hottest slots") {
   f.facts.times[2].add({2, {30, 9000, 4096}, {5, 5000, 2048}});
   const std::string json = json_of(status_report(f.ring, f.facts));
   CHECK(mentions(json, R"("requests_per_s":1200,)"));
-  CHECK(mentions(json, R"("busy_us_per_s":300000})"));
-  CHECK(mentions(json, R"("busy_us_per_s":250000,"reads":{"count":40,"mean_us":250,"p99_us":4096},)"
+  CHECK(mentions(json, R"("busy_us_per_s":300000,"held_keys":5})"));
+  CHECK(mentions(json, R"("busy_us_per_s":250000,"held_keys":6,"reads":{"count":40,"mean_us":250,"p99_us":4096},)"
                        R"("writes":{"count":5,"mean_us":1000,"p99_us":2048}})"));
   CHECK(mentions(json, R"("hot_slots":[{"slot":8,"busy_us_per_s":110000,"head":"n1"},)"
                        R"({"slot":7,"busy_us_per_s":90000,"head":"n1"}])"));

@@ -60,6 +60,10 @@ TEST_CASE("Router.FLUSHALL: by default it is one transaction, unless that lacks 
   CHECK_FALSE(sent[0].transaction.empty());
   const bool fits = GENERATE(true, false);
   pair.rig.reply(1, sent[0].header.id, fits ? std::string(kOk) : concat('-', protocol::kNeedsTooMuchMemory, "\r\n"));
+  for (const MemberId head : {1u, 2u}) {
+    CHECK(pair.rig.read(pair.client).empty());
+    if (fits) pair.rig.answer(head, pair.rig.calls(head).at(0), ":0\r\n");
+  }
   CHECK(pair.answer_all().size() == (fits ? 0 : kSlotCount));
   CHECK(pair.rig.read(pair.client) == kOk);
 }

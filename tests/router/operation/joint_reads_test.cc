@@ -194,7 +194,7 @@ TEST_CASE_METHOD(Divided, "Quiet snapshot: the answers count only if all keys we
   answer_both(5000, 1100);  // less than the time in flight and an eighth
   CHECK(rig.read(client).empty());
   SECTION("the second try succeeds") {
-    answer_both(1200, 5000);
+    answer_both(2400, 5000);
     CHECK(rig.read(client) == "*2\r\n+a\r\n+b\r\n");
   }
   SECTION("it becomes a transaction") {
@@ -203,6 +203,15 @@ TEST_CASE_METHOD(Divided, "Quiet snapshot: the answers count only if all keys we
     CHECK(rig.read(client) == "*2\r\n+x\r\n+y\r\n");
   }
   CHECK(rig.router->outstanding() == 0);
+}
+
+TEST_CASE_METHOD(Divided, "Quiet snapshot: a read whose slot has no link becomes a transaction", "[quiet-snapshot]") {
+  rig.accept_links(false);
+  rig.break_link(2);
+  say("MGET b a");
+  CHECK(rig.calls(1).empty());
+  rig.advance(3000);
+  CHECK(rig.read(client).starts_with('-'));
 }
 
 TEST_CASE_METHOD(Divided, "Quiet snapshot: a retry repeats the later reads", "[quiet-snapshot][joint-order]") {
@@ -215,7 +224,9 @@ TEST_CASE_METHOD(Divided, "Quiet snapshot: a retry repeats the later reads", "[q
 }
 
 TEST_CASE_METHOD(Divided, "Quiet snapshot: only writes to other slots pass an MGET", "[joint-order]") {
-  say("MGET a b\r\nINCR c\r\nINCR a");
+  rig.request(client, {"MGET", "a", "b"});
+  rig.request(client, {"INCR", "c"});
+  rig.request(client, {"INCR", "a"});
   CHECK(serve(":1\r\n", 2) == Heard{"INCR c"});
   answer_both(5000, 5000);
   CHECK(serve(":2\r\n", 2) == Heard{"INCR a"});

@@ -19,6 +19,7 @@ using test::Rig;
 TEST_CASE("Router.MGET: one request for each declined slot, the values in the keys' order, lock keys among them") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
+  rig.split_commands("mget");
   const ConnId client = rig.connect();
   const std::string low = key_in(5);
   const std::string high = key_in(16000);
@@ -57,6 +58,7 @@ TEST_CASE("Router.MSET: pairs stay together, numbered writes, OK when all are") 
 TEST_CASE("Router.DEL: adds up, and keeps its place among the client's replies") {
   Rig rig;
   rig.publish(rig.table({1}));
+  rig.split_commands("del");
   const ConnId client = rig.connect();
   rig.request(client, {"DEL", key_in(1), key_in(2), "lock:a"});
   rig.request(client, {"PING"});
@@ -91,6 +93,7 @@ TEST_CASE("Router: a leg's error is the reply, when all legs have ended") {
 TEST_CASE("Router: a lost leg of a write is outcome unknown, one of a read CLUSTERDOWN") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
+  rig.split_commands("del,exists");
   const ConnId client = rig.connect();
   rig.request(client, {"DEL", key_in(1), key_in(16000)});
   rig.request(client, {"EXISTS", key_in(1), key_in(16000)});
@@ -140,6 +143,7 @@ TEST_CASE("Router: a client that goes while its legs are out leaves nothing behi
 TEST_CASE("Router.MGET: many keys over all slots", "[splits-yield]") {
   Rig rig;
   rig.publish(rig.table({1, 2}));
+  rig.split_commands("mget");
   const ConnId client = rig.connect();
   const int keys = GENERATE(40'000, 70'000);  // merged in parts, and also routed in parts
   std::vector<std::string> words = {"MGET"};

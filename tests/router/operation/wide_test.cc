@@ -180,6 +180,7 @@ TEST_CASE("Router: when nobody answers, cluster-wide reads are CLUSTERDOWN") {
 
 TEST_CASE("Router: a cluster-wide command waits for its client's earlier requests, and the later ones for it",
           "[slot-coverage]") {
+  rig.split_commands("flushall");
   const std::string before = key_in(0);
   const std::string after = key_in(1);
   for (const std::string_view wide :

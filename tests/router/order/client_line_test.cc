@@ -65,6 +65,7 @@ struct StrayingRig : test::Rig {
 };
 
 TEST_CASE_METHOD(StrayingRig, "Router: a split command stays after a script that leaves its slot", "[one-line]") {
+  split_commands("del,mget");
   const std::string name = GENERATE("DEL", "MGET");
   send(client, concat(script, name, ' ', key, ' ', test::key_in(16000), "\r\n"));
   const auto sent = requests(1);

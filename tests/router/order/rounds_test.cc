@@ -143,7 +143,7 @@ TEST_CASE_METHOD(RoundRig, "Router: split-commands decides which commands are tr
     return spans(requests(1).at(0));
   };
   CHECK(is_atomic("MSET"));
-  CHECK_FALSE(is_atomic("DEL"));
+  CHECK(is_atomic("DEL"));
   split_commands("MSET,mget");
   CHECK_FALSE(is_atomic("MSET"));
   CHECK(is_atomic("DEL"));

@@ -303,6 +303,7 @@ TEST_CASE("Router: a deferred write stays after an earlier request when the rule
 TEST_CASE("Router: the legs of a split command find their keys under new rules") {
   ServedByRules served;
   Rig& rig = served.rig;
+  rig.split_commands("mget");
   rig.request(served.client, {"MGET", kRuledKey, kSecond});
   const auto legs = rig.requests(1);
   REQUIRE(legs.size() == 2);

@@ -36,6 +36,7 @@ TEST_CASE("Router: what a client caches is read at heads, and forgotten with the
   const std::string far = key_in(16000);
   Rig rig;
   rig.publish(rig.table({1, 2}));
+  rig.split_commands("mget");
   const ConnId client = caching_client(rig);
   rig.request(client, {"MGET", near, far});
   for (const MemberId member : {1, 2}) {

@@ -206,16 +206,15 @@ TEST_CASE("check_member_list: refuses a list without the cluster, and another ho
   CHECK(!check_member_list(list_at("b", "a,b,c"), a).ok());
 }
 
-TEST_CASE("plan_host: a new cluster is sharded only if a node cannot hold every key") {
+TEST_CASE("plan_host: a new cluster is sharded only if it is a pure cache") {
   const auto shards = [](const std::string& hosts, const std::vector<std::string>& options = {}) {
     return children_in(member_at("a", hosts), options).front().settings.flag(Setting::sharding);
   };
   CHECK_FALSE(shards("a,b,c"));
-  CHECK(shards("a,b,c,d"));
-  CHECK(shards("a,b,c", {"--copies", "2"}));
-  CHECK(shards("a,b,c", {"--workers", "2"}));
+  CHECK_FALSE(shards("a,b,c,d", {"--workers", "2", "--maxmemory-policy", "allkeys-lru"}));
+  CHECK_FALSE(shards("a,b,c", {"--copies", "1"}));
+  CHECK(shards("a,b,c", {"--copies", "1", "--maxmemory-policy", "allkeys-lru"}));
   CHECK(shards("a,b,c", {"--sharding", "yes"}));
-  CHECK_FALSE(shards("a,b,c,d", {"--sharding", "no"}));
 }
 
 }  // namespace

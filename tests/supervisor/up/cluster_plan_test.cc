@@ -118,7 +118,7 @@ TEST_CASE("child_settings: a child finds in it all that it needs, and it is vali
     CHECK(settings.number(Setting::lease_ms) == 600);
     const bool coordinator = process.role == kCoordinatorRole;
     CHECK(settings.number(Setting::repair_after_ms) == (coordinator ? 5000 : 60000));
-    CHECK(settings.text(Setting::on_loss) == (coordinator ? "empty" : "wait"));
+    CHECK(settings.text(Setting::on_loss) == (coordinator ? "empty" : "auto"));
     CHECK(settings.number(Setting::initial_nodes) == (coordinator ? 3 : 0));
     CHECK(settings.number(Setting::maxmemory) == (coordinator ? 0 : 1 << 30));
   }
