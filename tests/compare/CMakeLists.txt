@@ -21,7 +21,9 @@ set_tests_properties(${extended} "compare: conversations"
   PROPERTIES TIMEOUT 600 COST 30 ENVIRONMENT "${environment}")
 chainring_test_needs(${extended} "compare: conversations")
 chainring_test_needs(${extended} EXTENDED)
-add_test(NAME "compare: unsharded"
-  COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --unsharded --keyspace --count 30)
-set_tests_properties("compare: unsharded" PROPERTIES TIMEOUT 600 COST 5 ENVIRONMENT "${environment}")
-chainring_test_needs("compare: unsharded" EXTENDED)
+foreach(placement unsharded spread)
+  add_test(NAME "compare: ${placement}"
+    COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/compare.py --${placement} --keyspace --count 30)
+  set_tests_properties("compare: ${placement}" PROPERTIES TIMEOUT 600 COST 5 ENVIRONMENT "${environment}")
+  chainring_test_needs("compare: ${placement}" EXTENDED)
+endforeach()

@@ -8,6 +8,7 @@
     ./dev compare list --engine          at the engine alone, which is built in seconds
     ./dev compare --slots several        the same sequences with each key in a slot of its own, through the router
     ./dev compare --unsharded            the same keys in a cluster with `sharding no`; events must keep their order
+    ./dev compare --spread               in such a cluster, with some of the keys spread and the others at home
     ./dev compare --oracle valkey        against the current Valkey or Redis instead of Debian's redis-server
     ./dev compare users                  ACL rules and requests, against Redis 7.2 (users.py)
     ./dev compare imports                the data after an import and after an export (imports.py)
@@ -352,6 +353,13 @@ def find_head(cluster):
     raise AssertionError("no node takes writes")
 
 
+def spread_some_keys(cluster):
+    """The two keys that the sequences use most end up at different places, and so do those of SORT BY."""
+    for rule in ("spread:**b", "spread:**other", "spread:**1"):
+        done = cluster.command("rules", "add", rule, "--move")
+        assert done.returncode == 0, done.stdout + done.stderr
+
+
 def play_file(comparison, path):
     text = pathlib.Path(path).read_text(encoding="utf-8").splitlines()
     requests = [lines.words_of(line) for line in text if line.strip() and not line.startswith("#")]
@@ -367,7 +375,7 @@ def play_file(comparison, path):
 
 def run(arguments, comparison):
     comparison.unsharded = arguments.unsharded
-    comparison.several_slots = arguments.slots == "several" or arguments.unsharded
+    comparison.several_slots = arguments.slots == "several" or arguments.unsharded or arguments.spread
     if arguments.play:
         return play_file(EventComparison(comparison) if arguments.only == "events" else comparison, arguments.play)
     anywhere = next(iter(comparison.servers.values()))
@@ -429,14 +437,16 @@ def main():
     parser.add_argument("--engine", action="store_true", help="play at the engine alone")
     parser.add_argument("--slots", choices=("one", "several"), default="one", help="where the keys are [one]")
     parser.add_argument("--unsharded", action="store_true", help="use keys without a tag, and `sharding no`")
+    parser.add_argument("--spread", action="store_true", help="the same, and spread some of these keys")
     parser.add_argument("--keyspace", action="store_true", help="KEYS, SCAN and their like in MULTI and scripts too")
     parser.add_argument("--oracle", choices=oracles.NAMES, default="debian",
                         help="Debian's redis-server, or the current Redis or Valkey from conda-forge [debian]")
     arguments = parser.parse_args()
     if arguments.engine and arguments.slots == "several":
         parser.error("keys in several slots need a cluster")
-    if arguments.unsharded and (arguments.engine or arguments.slots == "several"):
-        parser.error("--unsharded cannot be combined with --engine or --slots several")
+    has_home = arguments.unsharded or arguments.spread
+    if arguments.unsharded + arguments.spread + (arguments.engine or arguments.slots == "several") > 1:
+        parser.error("--unsharded and --spread cannot be combined with each other, --engine or --slots several")
     if arguments.engine and arguments.only == "events":
         parser.error("keyspace events need a cluster")
     for family in arguments.families:
@@ -452,10 +462,13 @@ def main():
             with EngineServer(PROGRAMS / "tests/compare/engine_server") as engine:
                 status = run(arguments, Comparison(redis, {"engine": Server(engine.path)}))
         else:
-            with Cluster("--lease-ms", 2000, *("--sharding", "no") * arguments.unsharded) as cluster:
+            options = ("--sharding", "no") * has_home + ("--nodes", 5) * arguments.spread
+            with Cluster("--lease-ms", 2000, *options) as cluster:
+                if arguments.spread:
+                    spread_some_keys(cluster)
                 servers = {"router": Server(("127.0.0.1", cluster.port))}
                 # For keys without a common tag, a node may answer CROSSSLOT, as in Redis Cluster.
-                if arguments.slots == "one" and not arguments.unsharded:
+                if arguments.slots == "one" and not has_home:
                     servers = {"node": Server(find_head(cluster)), **servers}
                 status = run(arguments, Comparison(redis, servers))
     sys.exit(status)

@@ -42,8 +42,9 @@ def seed_steps(record):
              for number in range(ROUNDS)
              for options, seeds in SIMULATIONS + WITH_PAIRS + UNSHARDED + SWITCHES_WITH_LOGS]
     kinds = ([], ["--power-cuts"], ["--sick"], ["--zones"], ["--operator"], ["--greedy"])
-    layouts = ([], ["--router-inside"], ["--unsharded", "--router-inside"])
-    tortures = [(kind, layout) for kind in kinds for layout in layouts] + [(kind, ["--switches"]) for kind in kinds[:2]]
+    layouts = ([], ["--router-inside"], ["--unsharded", "--router-inside"], ["--spread", "--router-inside"])
+    tortures = [(kind, layout) for kind in kinds for layout in layouts]
+    tortures += [(kind, [*layout, "--switches"]) for kind in kinds[:2] for layout in ([], ["--spread"])]
     return steps + [["torture", *kind, *layout, "--minutes", "5" if layout else "10", "--seed", str(first)]
                     for kind, layout in tortures]
 
@@ -51,7 +52,8 @@ def seed_steps(record):
 # The steps of each part, as arguments of ./dev.
 PARTS = {
     "seeds": seed_steps,
-    "unsharded": lambda _: [["compare", "--unsharded", "--keyspace"], ["test", "unsharded-applications"]],
+    "unsharded": lambda _: [["compare", "--unsharded", "--keyspace"], ["compare", "--spread", "--keyspace"],
+                            ["test", "unsharded-applications"]],
     # The sanitizer makes each process several times slower, so two clusters at once would miss their deadlines.
     "threads": lambda _: [["test", "tsan", name, "--parallel", "1"] for name in TESTS_WITH_THREADS],
     "upgrades": lambda _: [["test", "upgrades"]],

@@ -43,8 +43,8 @@ chainring_test_needs("torture: two pauses and a death" EXTENDED PACKAGES iproute
 chainring_test_needs("torture: power cuts" EXTENDED PACKAGES iproute2 iptables)
 chainring_test_needs("torture: operator" EXTENDED WAITS PACKAGES iproute2)
 chainring_test_needs("torture: the checks" EXTENDED)
-add_test(NAME "torture: switches of sharding" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --unsharded --switches
+add_test(NAME "torture: keys leave their home" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --spread --switches
   --router-inside --rounds 1 --seed 1 --keys 5000 --kinds "kill node,kill coordinator")
 # It runs alone for the same reason as the test "torture".
-set_tests_properties("torture: switches of sharding" PROPERTIES TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")
-chainring_test_needs("torture: switches of sharding" EXTENDED PACKAGES iproute2 iptables)
+set_tests_properties("torture: keys leave their home" PROPERTIES TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")
+chainring_test_needs("torture: keys leave their home" EXTENDED PACKAGES iproute2 iptables)

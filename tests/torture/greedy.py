@@ -18,6 +18,7 @@ from collections.abc import Callable
 
 import faults
 import hoarders
+import sharding
 from harness import Client, wait_for
 from network import GATEWAY, Network
 from processes import PASSWORD, Cluster
@@ -230,6 +231,7 @@ class Overload:
         resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
         self.cluster.start(self.cluster.members)
         wait_for("a whole cluster", self.cluster.is_whole, WHOLE_SECONDS)
+        sharding.prepare(self.cluster, self.options)
         with self.router.client(WHOLE_SECONDS) as client:
             for key in (*KEYS, *(f"ballast{number}" for number in range(BALLAST_KEYS))):
                 client.call("SET", key, PAGE)

@@ -94,6 +94,7 @@ class Operator:
         self.size_disks(shrink=True)
         self.start(self.everybody())
         self.wait_until_healthy()
+        sharding.prepare(self.cluster, self.options)
         self.change(self.contents.configure, "appendonly", "yes")
         self.change(self.contents.fill)
         self.wait_until_healthy()
@@ -103,8 +104,6 @@ class Operator:
         self.teller.start(self.client)
         self.wait_for_steps(1)
         actions.KINDS[self.action](self)
-        if self.options.unsharded and self.action in ("reshard", "workers"):
-            self.gather_keys()
         self.wait_for_status("all slots", self.serves)
         self.wait_until_none("the users, functions, rules and settings", self.wrong_shared, SPREAD_SECONDS)
         self.wait_until_healthy()
@@ -112,13 +111,6 @@ class Operator:
         self.size_disks(shrink=True)
         self.done += 1
         print(f"{self.action + ':':21s}{time.monotonic() - begun:5.1f} s; {self.disk_usage()}", flush=True)
-
-    def gather_keys(self):
-        """Switches sharding off again if the ring has grown [growth-spreads]."""
-        self.wait_until_healthy()
-        if not sharding.is_unsharded(self.cluster):
-            print(sharding.switch(self.cluster), flush=True)
-        self.wait_until_none("the keys to be gathered", lambda: not sharding.is_settled(self.cluster))
 
     # Processes
 
@@ -297,7 +289,7 @@ class Operator:
         for node, weight in weights.items():
             # A node has at most one copy of a slot, so the others take the surplus of a heavy node.
             share = min(1, IMBALANCE * weight * max(COPIES / total, (COPIES - 1) / (total - most)))
-            data = (1 if self.options.unsharded else share) * (self.options.data_mb << 20)
+            data = (1 if self.options.unsharded or self.options.spread else share) * (self.options.data_mb << 20)
             size = int(data * (DATA_FACTOR + WRITE_SECONDS / actions.OVERWRITE_SECONDS)) + RESERVE_BYTES
             size += COORDINATOR_BYTES
             disk = self.cluster.disks[node.host.name]

@@ -102,6 +102,7 @@ class PowerCuts:
 
     def run(self):
         self.start()
+        sharding.prepare(self.cluster, self.options)
         fill(self.cluster, self.options.keys)
         self.filled_at = time.time()
         until = time.monotonic() + self.options.minutes * 60
@@ -160,7 +161,7 @@ class PowerCuts:
         wait_for("a step of each client", lambda: all(teller.errors or teller.times and teller.times[-1] > safe_at
                                                       for teller in self.tellers), PATIENCE_SECONDS)
         if self.options.switches:
-            print(sharding.switch(self.cluster), flush=True)
+            print(sharding.switch(self.cluster, self.options), flush=True)
         KINDS[kind](self)
         self.cut_power()
         for teller in self.tellers:

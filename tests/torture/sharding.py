@@ -1,8 +1,10 @@
-"""Switches the sharding of a running cluster, for --unsharded and --switches [one-slot]."""
+"""Changes which keys of a running cluster are at home, for --unsharded, --spread and --switches [spread-rules]."""
 
 from harness import wait_for
 
-RULE = b"**"
+HOME_RULE = b"**"
+# They spread a part of every kind of keys, so transactions and pipelines use both the home and other slots.
+SPREAD_RULES = (b"spread:**1", b"spread:**2")
 MOVE_SECONDS = 120
 
 
@@ -12,19 +14,38 @@ def is_settled(cluster):
     return isinstance(status, list) and b"moving" not in status
 
 
-def is_unsharded(cluster):
+def wait_until_settled(cluster):
+    wait_for("the last move of keys to end", lambda: is_settled(cluster), MOVE_SECONDS, every=0.1)
+
+
+def has_rule(cluster, rule):
     def listed():
         rules = cluster.ask("RING", "RULES", "LIST")
         return isinstance(rules, list) and [rules]
-    return RULE in wait_for("the placement rules", listed, MOVE_SECONDS, every=0.1)[0]
+    return rule in wait_for("the placement rules", listed, MOVE_SECONDS, every=0.1)[0]
 
 
-def switch(cluster):
-    """Begins a switch, and describes it. A full cache may refuse to gather its keys [move-fits]."""
-    wait_for("the last move of keys to end", lambda: is_settled(cluster), MOVE_SECONDS, every=0.1)
-    verb, what = ("REMOVE", "spread the keys") if is_unsharded(cluster) else ("ADD", "gather the keys")
+def change(cluster, verb, rule):
+    wait_until_settled(cluster)
     with cluster.role("router")[0].client(MOVE_SECONDS) as client:
-        answer, = client.pipeline([("RING", "RULES", verb, RULE, "MOVE")])
+        return client.pipeline([("RING", "RULES", verb, rule, "MOVE")])[0]
+
+
+def prepare(cluster, options):
+    """Call it when the new cluster serves, and has no keys yet."""
+    for rule in SPREAD_RULES if options.spread else ():
+        answer = change(cluster, "ADD", rule)
+        assert answer == 1, f"the cluster refused the rule {rule}: {answer}"
+        wait_until_settled(cluster)
+
+
+def switch(cluster, options):
+    """Begins a switch, and describes it. A full cache may refuse to gather its keys [move-fits]."""
+    wait_until_settled(cluster)
+    rule = SPREAD_RULES[0] if options.spread else HOME_RULE
+    verb = "REMOVE" if has_rule(cluster, rule) else "ADD"
+    what = "spread the keys" if (verb == "ADD") == options.spread else "gather the keys"
+    answer = change(cluster, verb, rule)
     cluster.switches += answer == 1
     return what if answer == 1 else f"{what}: {answer}"
 

@@ -227,7 +227,8 @@ class Course:
 
     def check_nodes(self):
         for node in list(self.keepers):
-            share = empty_share(self.cluster.workers([node]), [0] if self.options.unsharded else WATCHED_SLOTS)
+            has_home = self.options.unsharded or self.options.spread
+            share = empty_share(self.cluster.workers([node]), [0] if has_home else WATCHED_SLOTS)
             if share > EMPTY_SHARE_MAX:
                 self.keepers.remove(node)
                 self.board.violate(f"{node.name} had to keep its data, but {share:.0%} of its slots are empty")

@@ -111,9 +111,7 @@ class Torture:
                        group=("--repair-after-ms", str(REPAIR_AFTER_MS)))
 
     def begin(self, kind):
-        # The leader spreads the keys of an unsharded cluster that grows. The next incident gathers them again.
-        switches = self.options.switches or (self.options.unsharded and not sharding.is_unsharded(self.cluster))
-        prefix = f"{sharding.switch(self.cluster)}, " if switches else ""
+        prefix = f"{sharding.switch(self.cluster, self.options)}, " if self.options.switches else ""
         incident = faults.ALL[kind](self.world)
         incident.what = prefix + incident.what
         return incident
@@ -159,6 +157,7 @@ class Torture:
                  WHOLE_SECONDS)
         self.cluster.start(self.cluster.members.keys() & self.SPARES)
         self.places.remember(wait_for("a whole cluster", self.cluster.is_whole, WHOLE_SECONDS))
+        sharding.prepare(self.cluster, self.options)
         fill(self.cluster, self.options.keys, self.ballast)
         if self.options.full_cache:
             self.limit_memory()
@@ -227,7 +226,7 @@ class Torture:
             # Slowness is measured over ten seconds, so a healed host may still be excluded during the next incident.
             if not status or outages.named_faults(status) & {"host_slow", "link_slow"}:
                 return False
-            if (self.options.unsharded or self.options.switches) and not sharding.is_settled(self.cluster):
+            if (self.options.spread or self.options.switches) and not sharding.is_settled(self.cluster):
                 return False
             missing = self.places.put_back(status)
             put_back.update(missing)
@@ -358,8 +357,10 @@ def parse_options():
     parser.add_argument("--kinds", help=f"kinds of incidents, separated by commas; all are: {', '.join(faults.ALL)}; "
                                         f"with --power-cuts they say when the cut comes: {', '.join(power_cuts.KINDS)}")
     parser.add_argument("--router-inside", action="store_true", help="run a router inside each node, in any mode")
-    parser.add_argument("--unsharded", action="store_true", help="bootstrap with `sharding no`, in any mode")
-    parser.add_argument("--switches", action="store_true", help="switch sharding off or on as each incident begins")
+    placement = parser.add_mutually_exclusive_group()
+    placement.add_argument("--unsharded", action="store_true", help="keep all keys at home, in any mode")
+    placement.add_argument("--spread", action="store_true", help="have a home beside spread keys, in any mode")
+    parser.add_argument("--switches", action="store_true", help="spread or gather keys as each incident begins")
     parser.add_argument("--keys", type=int, default=50_000, help="how many keys are there from the beginning")
     parser.add_argument("--pause", type=float, default=0, metavar="SECONDS", help="least time between two incidents")
     parser.add_argument("--markdown", metavar="FILE", type=argparse.FileType("w"),
@@ -422,8 +423,9 @@ def main():
     length = f"{options.minutes} minutes" if options.rounds is None else f"{options.rounds} rounds"
     print(f"seed {options.seed}, {length}, logs and histories in {directory}", flush=True)
     torture, status = options.mode(options, directory), 1
-    if options.unsharded:
-        torture.cluster.begin_unsharded()
+    if options.unsharded or options.spread:
+        # An operator compares the rules with those that it has set, and greedy clients must not meet a move of keys.
+        torture.cluster.begin_with_home(spreads_by_itself=options.spread and not (options.operator or options.greedy))
     try:
         status = torture.run() or (check_local_reads(torture.cluster) if options.router_inside else 0)
         status = status or (sharding.check_switches(torture.cluster) if options.switches else 0)

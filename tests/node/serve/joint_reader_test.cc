@@ -50,6 +50,33 @@ TEST_CASE("JointReader: a member answers only with values that are committed now
   CHECK(scene.node.store().database()->statistics().misses == 1);
 }
 
+TEST_CASE("JointReader: a key is never quiet while it moves", "[quiet-snapshot]") {
+  Scene scene;
+  scene.serve({kSelf});
+  REQUIRE(scene.say(scene.client(), "SET moves:1 x") == "+OK\r\n");
+  scene.edit_table = [](protocol::TableMessage& map) {
+    map.move = {.phase = protocol::RulesPhase::move, .era = 1, .previous_rules = {"(moves):*"}};
+  };
+  scene.table(1, {kSelf});
+  const ConnId router = scene.router();
+  const auto quiet_time = [&](std::string_view key) {
+    std::string body = encode(protocol::JointRead{{{protocol::slot_of(key), 1}}});
+    protocol::append_request(body, std::vector<std::string_view>{"GET", key});
+    const protocol::SlotsRequest head{9, 0, protocol::kRequestSpans | protocol::SlotsRequest::kWantsQuiet, {}};
+    scene.send(router, protocol::FrameType::slots_request, head, body);
+    const std::string answer = scene.slots_answers(router).at(0).body;
+    std::string_view reply;
+    ByteReader reader(answer);
+    reader(reply);
+    REQUIRE_FALSE(reply.empty());
+    return reader.varint();
+  };
+  CHECK(quiet_time("stays:1") == 0);  // the first question starts the table
+  scene.pass(100'000);
+  CHECK(quiet_time("stays:1") > 0);
+  CHECK(quiet_time("moves:1") == 0);
+}
+
 TEST_CASE("JointReader: declines what writes or takes long", "[short-turns]") {
   Scene scene;
   scene.serve({kSelf});

@@ -180,13 +180,13 @@ TEST_CASE("Router: when nobody answers, cluster-wide reads are CLUSTERDOWN") {
 
 TEST_CASE("Router: a cluster-wide command waits for its client's earlier requests, and the later ones for it",
           "[slot-coverage]") {
-  rig.split_commands("flushall");
   const std::string before = key_in(0);
   const std::string after = key_in(1);
   for (const std::string_view wide :
        {"KEYS *", "DBSIZE", "RANDOMKEY", "SCAN 0", "INFO keyspace", "FLUSHALL", "SCRIPT LOAD x", "FUNCTION FLUSH"}) {
     INFO(wide);
     TwoNodes pair;
+    pair.rig.split_commands("flushall");
     const auto asked = [&] { return pair.rig.calls(1).size() + pair.rig.requests(kNoMember).size(); };
     pair.rig.send(pair.client, concat("GET ", before, "\r\nDEL ", before, "\r\n", wide, "\r\nSET ", after, " 1\r\n"));
     auto arrived = pair.rig.requests(1);
