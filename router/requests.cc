@@ -112,11 +112,18 @@ void Requests::start_operations() {
   if (local_reads_.has_node()) local_reads_.look_ahead(requests);
 }
 
+// Whether a read keeps its order only as one more of its client's snapshots [joint-order].
+bool Requests::joins_snapshots(const session::ClientRequest& request) {
+  session::JointReads& reads = dispatcher_.joint_reads();
+  return reads.size() != 0 && reads.has_snapshots(request.ticket.client) &&
+         (!request.is_placed || !reads.lets_pass(request.ticket.client, request.slot));
+}
+
 [[gnu::flatten]] void Requests::request(const session::ClientRequest& request) {
   if (is_answered_locally(request)) return;
   backpressure_.throttle(request.ticket.client, [&] {
     if (!request.is_placed || request.tracks || !request.guard.empty() ||
-        lines_.has_transactions(request.ticket.client) || outages_.any())
+        lines_.has_transactions(request.ticket.client) || outages_.any() || joins_snapshots(request))
       return start(request, deadline());
     if (protocol::may_write(*request.command)) request.written->add(request.slot);
     forward(request, request.slot, request.bytes, deadline());
@@ -154,8 +161,7 @@ void Requests::start_operations() {
     const std::string_view error = outages_.refusal_of_signal(request.ticket, session::rank_of(command));
     if (!error.empty()) return clients_.complete(request.ticket, error);
   }
-  if (is_new(request) && !request.is_placed && dispatcher_.joint_reads().has_snapshots(request.ticket.client))
-    return start_spanning(request, deadline);
+  if (is_new(request) && joins_snapshots(request)) return start_spanning(request, deadline);
   if (is_new(request) && protocol::may_write(command)) note_places(plan_, *request.written);
   if (is_long) return begin_alone<LongSplit>(request, deadline, placing());
   if (plan_.kind == Plan::Kind::split) make_atomic(request);

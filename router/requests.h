@@ -132,6 +132,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   // These four REQUIRE that the request is in plan_.
   void make_atomic(const session::ClientRequest& request);
   void start_at_one_place(const session::ClientRequest& request, Micros deadline);
+  [[nodiscard]] bool joins_snapshots(const session::ClientRequest& request);
   void start_spanning(const session::ClientRequest& request, Micros deadline);
   [[nodiscard]] Place home_for(Place place) const;
   [[nodiscard]] bool writes_data(const protocol::CommandSpec& command) const;  // REQUIRES: the request is in plan_
@@ -167,6 +168,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] bool is_transaction_misplaced(Place place, uint16_t flags, const protocol::LazyTransaction& lazy) const;
   [[nodiscard]] bool runs_alone(const Recipient& to) const;
   void reroute(const Dispatcher::Submission& request);
+  void follow_declined(const Dispatcher::Submission& request);
   void span(const Dispatcher::Submission& request);
   void span_as(const Dispatcher::Submission& request, const protocol::LazyTransaction& lazy);
 

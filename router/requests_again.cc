@@ -56,10 +56,19 @@ void Requests::returned(const Dispatcher::Submission& request, Dispatcher::Retur
     case Dispatcher::Return::spans:
       return span(request);
     case Dispatcher::Return::declined:
-      const bool is_command = (request.flags & protocol::kRequestSingle) != 0;
-      const protocol::LazyTransaction lazy(request.bytes, request.db);
-      return submit_in_round(request, lazy, is_command ? &parse_again(only_command_of(request.bytes)) : nullptr);
+      return follow_declined(request);
   }
+}
+
+// A read of one key was a snapshot only for its order, so it needs no transaction.
+void Requests::follow_declined(const Dispatcher::Submission& request) {
+  const protocol::LazyTransaction lazy(request.bytes, request.db);
+  if ((request.flags & protocol::kRequestSingle) == 0) return submit_in_round(request, lazy, nullptr);
+  const std::string_view bytes = only_command_of(request.bytes);
+  const protocol::CommandSpec& command = parse_again(bytes);
+  if (!command.has(protocol::kOneKey)) return submit_in_round(request, lazy, &command);
+  const uint16_t flags = protocol::request_flags(protocol::resp_of(request.flags), false);
+  lines_.add({Needs::earlier_sent, {request.place, request.db, flags, bytes, request.to, request.deadline}, &command});
 }
 
 // The script's earlier attempt has left nothing behind. It begins again when all before it have been answered.

@@ -44,8 +44,12 @@ bool Requests::waits_for_order(const session::Client& client, const session::Par
   if (client.state.awaits_snapshots && !has_snapshots && client.state.queued) return true;
   if (has_snapshots) {
     if (command.id == Id::multi || command.id == Id::exec) return !reads.admits_snapshot(client.id, {}, false);
-    if (request.is_placed && !client.transaction.open())
-      return !is_slot(request.slot) || client.options.guarded || !reads.lets_pass(client.id, request.slot);
+    if (request.is_placed && !client.transaction.open()) {
+      if (!is_slot(request.slot) || client.options.guarded) return true;
+      const Place slot = request.slot;
+      return !reads.lets_pass(client.id, slot) &&
+             !(protocol::reads_jointly(command) && reads.admits_snapshot(client.id, {&slot, 1}, true));
+    }
     if (!protocol::reads_jointly(command) || request.bytes.size() > protocol::kJointReadBytesMax) return true;
     if (client.transaction.open()) return false;
     if (command.has(protocol::kOneKey)) return true;

@@ -438,6 +438,7 @@ void Router::apply_table(const protocol::Frame& frame) {
   links_.apply_table(table_, now_.mono);
   if (other_rules) requests_.find_misplaced();
   clients_.tracking().follow_map(table_.message());
+  channels_.follow_map(now_.mono);
   dispatcher_.on_table(table_.message(), is_new_generation, now_.mono);
   retry_operations();
   log_.debug(concat("applied cluster map ", table_.version()));

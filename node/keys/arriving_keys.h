@@ -62,7 +62,8 @@ class ArrivingKeys {
   // [heads-read-moving-keys]. REQUIRES: the placement is changing.
   [[nodiscard]] bool may_be_elsewhere(Slot slot, std::string_view key, uint8_t db) const;
 
-  // A transaction has found that the key has not arrived, and that it takes long to copy [reads-pass-copies].
+  // A transaction has found that the key has not arrived, and that it is in use or takes long to copy
+  // [sweeps-yield, reads-pass-copies].
   void note_large(Slot slot, uint64_t hash);
   [[nodiscard]] bool is_large(Slot slot, uint64_t hash) const { return large_.contains(under_epoch(slot, hash)); }
   // A step has changed these keys in the slot, so they may be about to arrive.

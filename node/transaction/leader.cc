@@ -386,12 +386,22 @@ void TransactionLeader::fail(Running& running, const Attempt::Failure& failure) 
   }
   if (!is_conflict && failure.cause != Cause::log)
     running.interrupted_at = std::min(running.interrupted_at, view_.now.mono);
-  if (met_lock && running.is_sweep_of_several_keys()) running.keep_half_of_keys();
+  if (met_lock && running.yields()) {
+    if (!running.has_several_keys()) return leave_to_own_fetch(running);
+    running.keep_half_of_keys();
+  }
   if (!is_conflict || running.conflicts >= kGroupConflictsMax) set_aside(running);
   if (rule_for(failure.cause).kind != WaitKind::outage) running.waiting.end(WaitKind::outage);
   // The router may be near its time-out already, and has to wait for MISCONF [log-brakes].
   if (failure.cause == Cause::log && running.waiting.cause() != Cause::log) tell_sender(running);
   wait(running, failure.cause);
+}
+
+// The key of a shared fetch is in use. It waits in line as a large key does, which holds up no other key.
+void TransactionLeader::leave_to_own_fetch(Running& running) {
+  const std::string_view key = running.transaction->commands.front().args.back();
+  store_.arrivals.note_large(running.requested.slot, store_.database()->hash_of(key));
+  send_back(running);
 }
 
 void TransactionLeader::refuse(Running& running, std::string_view error) {

@@ -139,6 +139,7 @@ class TransactionLeader {
   void set_aside(Running& running);
   void fail_if(const std::function<bool(const Attempt&)>& concerned, bool has_lost_link);
   void end_attempt(Running& running, bool committed = false);
+  void leave_to_own_fetch(Running& running);
   void refuse(Running& running, std::string_view error);
   void forget(Running& running);  // destroys it
   // Waiting (leader_waits.cc).

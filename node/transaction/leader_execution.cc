@@ -116,7 +116,7 @@ void TransactionLeader::lock_keys(Running& first) {
   const RequestDigest request = digest_of_group(first);
   const Activity activity(request);
   attempt.act_for(first.known, request);
-  if (first.is_sweep_of_several_keys()) attempt.never_wait();
+  if (first.yields()) attempt.never_wait();
   attempt.lock(locking, marks);
   if (is_outdated(first)) attempt.give_up({Verdict::moved});  // the other members were admitted later
 }

@@ -50,11 +50,13 @@ struct LedTransaction {
     return payload.size() + (requested.expects_long_reply ? std::min<size_t>(requested.room, kLongReplyBytes) : 0);
   }
 
-  // Such a sweep would hold up the clients of its other keys while it waits for one [sweeps-yield].
-  [[nodiscard]] bool is_sweep_of_several_keys() const {
-    return purpose == Purpose::sweep && transaction && transaction->commands.front().args.size() > 2;
+  // It would hold up the clients of other keys while it waits for one [sweeps-yield].
+  [[nodiscard]] bool yields() const {
+    return purpose == Purpose::shared_fetch || (purpose == Purpose::sweep && has_several_keys());
   }
-  // A later walk finds the other half. REQUIRES: is_sweep_of_several_keys(), and it has no attempt.
+  // REQUIRES for these two: it only moves keys.
+  [[nodiscard]] bool has_several_keys() const { return transaction && transaction->commands.front().args.size() > 2; }
+  // A later walk finds the other half, or its requests want it again. REQUIRES: it has several keys, and no attempt.
   void keep_half_of_keys() {
     std::vector<std::string_view>& args = transaction->commands.front().args;
     args.resize(1 + (args.size() - 1) / 2);

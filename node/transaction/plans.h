@@ -21,7 +21,7 @@ enum class Purpose : uint8_t {
   request,
   sweep,         // it moves the keys of its command, which a walk has found
   fetch,         // the same for one large key that requests wait for
-  shared_fetch,  // the same for any such keys, but it leaves large ones where they are
+  shared_fetch,  // the same for any such keys, but it leaves those that are large or in use
   peek,          // its command reads a key in the previous slot [reads-pass-copies]
   short_peek,    // the same, but a reply of more than kShortPeekBytesMax is replaced by kPeekTooLong
 };

@@ -27,8 +27,9 @@ Snapshot snapshot_of(const session::Dispatcher::Submission& request, const proto
   if ((request.flags & kNeedsHeads) != 0 || request.bytes.size() > protocol::kJointReadBytesMax) return {};
   const Result<protocol::Transaction>& parsed = lazy.parsed();
   if (!parsed.ok() || !parsed->marks.empty() || parsed->commands.empty()) return {};
-  Snapshot snapshot{.is_loose =
-                        (request.flags & protocol::kRequestSingle) != 0 && can_be_split(*parsed->commands[0].spec)};
+  const protocol::CommandSpec& first = *parsed->commands[0].spec;
+  const bool is_command = (request.flags & protocol::kRequestSingle) != 0;
+  Snapshot snapshot{.is_loose = is_command && (can_be_split(first) || first.has(protocol::kOneKey))};
   std::vector<Place>& slots = snapshot.slots;
   session::DividedCommands& divided = snapshot.pieces.emplace();
   bool can_divide = true;

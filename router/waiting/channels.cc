@@ -85,6 +85,10 @@ void Channels::forget_keys_of_lost_heads(const Placing& placing) {
   clients_.tracking().forget_keys([placing, lost](std::string_view key) { return lost[placing.place_of(key)]; });
 }
 
+void Channels::follow_map(Micros now) {
+  if (listener_links_.in_use()) listener_links_.follow_map(table_.message(), kNoMember, now);
+}
+
 void Channels::announce_listeners(Micros now) {
   if (std::optional<protocol::Listeners> changes = clients_.subscriptions().take_changes()) {
     listener_links_.change(*std::move(changes), now);

@@ -30,6 +30,7 @@ class Channels {
   [[nodiscard]] bool publish_here(const session::ClientRequest& request, Micros now);
   // Call it after each change of the table or the links. What `placing` refers to outlives this object.
   void forget_keys_of_lost_heads(const Placing& placing);
+  void follow_map(Micros now);          // for each cluster map
   void announce_listeners(Micros now);  // at the end of each turn
   [[nodiscard]] Micros next_tick() const { return listener_links_.next_tick(); }
 

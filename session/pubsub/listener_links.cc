@@ -165,7 +165,7 @@ void ListenerLinks::update(const protocol::TableMessage& map, MemberId self,
                            const std::function<ConnId(MemberId)>& link_to, ConnId leader, Micros now) {
   send_confirmations();
   due_at_ = kNever;
-  if (map.version != map_version_) follow_map(map, self, now);
+  follow_map(map, self, now);
   // Until a map names the first heads, one node without a link stands for them.
   if (chains_.empty() && std::ranges::all_of(map.ranges, [](const auto& range) { return range.epoch == 0; }))
     nodes_.try_emplace(kNoMember, Node{.answered_at = now, .needed_at = now, .heads = true});
@@ -210,6 +210,7 @@ void ListenerLinks::follow_link(Node& node, ConnId link, Micros now) {
 }
 
 void ListenerLinks::follow_map(const protocol::TableMessage& map, MemberId self, Micros now) {
+  if (map.version == map_version_) return;
   check_for_loss(map);
   const bool may_hide_heads = follow_epochs(map);
   const bool has_skipped = map.version > map_version_ + 1;

@@ -43,6 +43,8 @@ class ListenerLinks {
   // while the link to that member is down, and `leader` is kNoConn while the link to the leading coordinator is.
   void update(const protocol::TableMessage& map, MemberId self, const std::function<ConnId(MemberId)>& link_to,
               ConnId leader, Micros now);
+  // update() does this too. But several maps may arrive in one turn, and a skipped one leaves doubts [gap-closes].
+  void follow_map(const protocol::TableMessage& map, MemberId self, Micros now);
   // The live nodes that have yet to say whether they have missed a subscription. They need a link even in no chain.
   [[nodiscard]] std::set<MemberId> nodes_in_doubt() const;
   [[nodiscard]] Micros next_tick() const { return due_at_; }
@@ -84,7 +86,6 @@ class ListenerLinks {
   void on_known(ConnId link, const protocol::ListenersKnown& known);
   void on_missed(ConnId link, const protocol::ListenersMissed& missed);
   void follow_link(Node& node, ConnId link, Micros now);
-  void follow_map(const protocol::TableMessage& map, MemberId self, Micros now);
   void check_for_loss(const protocol::TableMessage& map);
   // Returns whether some slot may have changed its chain twice since the last map.
   [[nodiscard]] bool follow_epochs(const protocol::TableMessage& map);

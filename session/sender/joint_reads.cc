@@ -213,7 +213,7 @@ void JointReads::send_new(OfClient& client, Micros now) {
     const Activity activity(*read);
     const Read* const before = read == client.reads.begin() ? nullptr : &*std::prev(read);
     if (read->is_snapshot()) {
-      read->is_sent = send_snapshot(*read, before, now);
+      read->is_sent = send_snapshot(client, *read, before, now);
       if (!read->is_sent) return;
       continue;
     }
@@ -230,14 +230,20 @@ void JointReads::send_new(OfClient& client, Micros now) {
 // [joint-order]. A divided snapshot shows the moment at which it was sent, and another one a moment at its node. So the
 // two kinds are never in flight together, and one link keeps the second kind in order. Returns false if the read has to
 // wait for `before`. A read that gets no call falls back.
-bool JointReads::send_snapshot(Read& read, const Read* before, Micros now) {
+bool JointReads::send_snapshot(const OfClient& client, Read& read, const Read* before, Micros now) {
   if (before != nullptr && before->calls.empty()) return false;
   const bool follows_divided = before != nullptr && before->is_divided;
   Lane* const last = before == nullptr || follows_divided ? nullptr : before->calls.front().lane;
   Lane* const common = common_reader(read, last);
   const bool can_divide = read.pieces != nullptr && dispatcher_.knows_flows_;
   if (follows_divided ? !can_divide : before != nullptr && (common == nullptr || common != last)) return false;
-  read.is_divided = follows_divided || (common == nullptr && can_divide);
+  // The later reads of a pipeline could not follow it to one node, and would lose a round trip.
+  const auto needs_others = [&](const Read& later) {
+    const auto is_at_common = [&](const Part& part) { return has_lane(readers_of(part.slot), common); };
+    return &later != &read && later.pieces != nullptr && !std::ranges::all_of(later.parts, is_at_common);
+  };
+  read.is_divided = follows_divided || (can_divide && before == nullptr &&
+                                        (common == nullptr || std::ranges::any_of(client.reads, needs_others)));
   if (common == nullptr && !read.is_divided) return true;
   choose_readers(read, common);
   if (std::ranges::any_of(read.parts, [](const Part& part) { return part.reader == nullptr; })) return true;

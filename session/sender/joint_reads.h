@@ -44,7 +44,7 @@ class JointReads {
   [[nodiscard]] bool take_leg(const Submission& request, Micros now);
   struct Snapshot {
     std::vector<Place> slots = {};  // ascending; there are none if the transaction cannot be a snapshot
-    // It is one command that could be split, so it keeps its order only with the requests for its slots.
+    // It is one command that has one key or could be split, so it keeps its order only with the requests for its slots.
     bool is_loose = false;
     std::optional<DividedCommands> pieces = {};  // unless one node has to read it all
   };
@@ -130,7 +130,7 @@ class JointReads {
   static void index(OfClient& client, const Read* but = nullptr);
 
   void send_new(OfClient& client, Micros now);
-  [[nodiscard]] bool send_snapshot(Read& read, const Read* before, Micros now);
+  [[nodiscard]] bool send_snapshot(const OfClient& client, Read& read, const Read* before, Micros now);
   [[nodiscard]] std::span<Lane* const> readers_of(Place slot) const;
   [[nodiscard]] Lane* common_reader(const Read& read, Lane* last);
   void choose_readers(Read& read, Lane* common);

@@ -43,9 +43,9 @@ constexpr Micros kCalmWaitMost = 80 * kMicrosPerMilli;
 // KEYS, SCAN and DBSIZE follow moving slots from node to node, and hold the requests that are pipelined behind them.
 constexpr Micros kAllSlotsMost = 60 * kMicrosPerMilli;
 // As a transaction, FLUSHALL passes over all slots three times: it claims them, records its intents and applies them.
-// Each of the two further passes may take as long as an ordinary FLUSHALL.
+// Each of the two further passes may take as long as a split FLUSHALL. The router then asks the heads, as for DBSIZE.
 constexpr Micros kFlushPassMost = kCalmWaitMost + kAllSlotsMost;
-constexpr Micros kFlushTransactionMost = kAllSlotsMost + 2 * kFlushPassMost;
+constexpr Micros kFlushTransactionMost = 2 * kAllSlotsMost + 2 * kFlushPassMost;
 // A request for a key that moves is routed again, and waits for a transaction over two slots, which may both move.
 constexpr Micros kFetchWaitMost = 2 * kCalmWaitMost;
 constexpr Micros kFailureWaitMost = 600 * kMicrosPerMilli;
@@ -130,6 +130,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   }
   // This course judges the pause of one moving slot. A transaction may wait for several in turn.
   shape.splits_commands = plan.scenario == Scenario::calm;
+  shape.splits_flushes = shape.splits_commands && plan.seed % 2 == 0;
   if (plan.logs) shape.saves = shape.logs = true;
   if (plan.scenario == Scenario::power) PowerCuts::adapt(shape, plan.nodes, random);
   if (plan.scenario == Scenario::users) Revocations::adapt(shape);
@@ -606,15 +607,14 @@ void Cluster::judge_waits(RunReport& report) {
       return call.client == operation.client && call.called <= operation.called && operation.called < call.answered;
     };
     const bool may_meet_a_move = notebook_.keys_move && operation.called < notebook_.at_rest_from;
-    // During a move, a FLUSHALL is one transaction, so every client waits for it [move-waits-for-visits].
+    // Every client waits for a FLUSHALL that is one transaction, as each is during a move [move-waits-for-visits].
     // Its router may learn that the move has ended later than the first node does. Its last pass follows its reply.
     const auto holds_all_slots = [&](const Operation& other) {
       return other.kind == Operation::Kind::flush && other.called < ended && began - kFlushPassMost < other.returned &&
-             keys_moved_between(notebook_, other.called - most, other.returned);
+             (!hosts_.shape().splits_flushes || keys_moved_between(notebook_, other.called - most, other.returned));
     };
     if (!is_judged || waited <= most) continue;
-    const bool meets_flush_transaction =
-        notebook_.keys_move && std::ranges::any_of(notebook_.operations, holds_all_slots);
+    const bool meets_flush_transaction = std::ranges::any_of(notebook_.operations, holds_all_slots);
     Micros allowed = most + (may_meet_a_move ? kFetchWaitMost : 0);
     if (meets_flush_transaction) {
       allowed += kFlushTransactionMost;

@@ -79,6 +79,7 @@ struct Shape {
   int64_t stop_within = 0;       // seconds
   uint64_t copy_rate = 0;        // bytes per second; 0: no limit
   bool splits_commands = false;  // [split-commands]
+  bool splits_flushes = false;   // too
   int64_t node_memory = 0;       // the limit from which `maxmemory auto` follows; 0: none
   int64_t router_memory = 0;     // the same
   size_t socket_bytes = 0;       // see World::limit_sockets()

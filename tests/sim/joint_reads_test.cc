@@ -43,6 +43,8 @@ TEST_CASE("Joint reads: pipelined MGETs and GETs take one round trip", "[joint-r
   for (int i = 0; i < 100; ++i) {
     commands.insert(commands.end(), {{"MGET", "a", "b", concat("k", i), concat("l", i)}, {"GET", concat("k", i / 2)}});
   }
+  scene.time_of(commands);  // a node counts quiet times only from the first question on
+  scene.world().run_until(scene.world().now() + kMicrosPerSecond);
   CHECK(scene.delays_of(commands) == 2);
 }
 

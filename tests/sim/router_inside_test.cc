@@ -185,7 +185,7 @@ TEST_CASE("Router inside: a pipeline reads its own writes", "[local-order]") {
 
 // Otherwise the later read could return the older value.
 TEST_CASE("Router inside: a read does not pass the legs of an MGET", "[local-order]") {
-  PairScene scene;
+  PairScene scene({.nodes = 3, .splits_commands = true});
   const Pipeline commands = {{"SET", "c", "1"}, {"MGET", "a", "b", "c"}, {"GET", "a"}};
   CHECK(scene.local_reads_of(scene.first(), commands) == 0);
 }

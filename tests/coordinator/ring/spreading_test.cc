@@ -175,7 +175,7 @@ TEST_CASE("Spreading: a new worker gets no third copy of all keys", "[growth-spr
   f.add("n1-2");
   f.grant_all();
   REQUIRE(f.wish(ReshardVerb::add_workers, "n1", 2));
-  f.step();
+  f.go_on();
   REQUIRE(f.count());
   f.go_on();
   CHECK(f.is_preparing());

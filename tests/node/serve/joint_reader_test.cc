@@ -55,6 +55,7 @@ TEST_CASE("JointReader: a key is never quiet while it moves", "[quiet-snapshot]"
   scene.serve({kSelf});
   REQUIRE(scene.say(scene.client(), "SET moves:1 x") == "+OK\r\n");
   scene.edit_table = [](protocol::TableMessage& map) {
+    map.rules_change = map.version;
     map.move = {.phase = protocol::RulesPhase::move, .era = 1, .previous_rules = {"(moves):*"}};
   };
   scene.table(1, {kSelf});

@@ -233,6 +233,12 @@ TEST_CASE_METHOD(Divided, "Quiet snapshot: only writes to other slots pass an MG
   CHECK(rig.read(client) == "*2\r\n+a\r\n+b\r\n:1\r\n:2\r\n");
 }
 
+TEST_CASE_METHOD(Divided, "Quiet snapshot: a GET follows an MGET of its key at once", "[joint-order]") {
+  rig.request(client, {"MGET", "a", "b"});
+  rig.request(client, {"GET", "a"});
+  CHECK(rig.calls(1).size() + rig.calls(2).size() == 3);
+}
+
 TEST_CASE_METHOD(Divided, "Split commands: with exec, only plain writes run as a pipeline", "[split-commands]") {
   rig.split_commands("exec");
   SECTION("plain") {

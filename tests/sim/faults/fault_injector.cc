@@ -618,9 +618,13 @@ bool FaultInjector::lose_chain() {
   return lost_a_chain_ = true;
 }
 
-// Losing the coordinators may lose the locks only, so this is not done when a slot has lost all its copies.
+// Losing the coordinators may lose the locks only, so this is not done when a slot has lost all its copies. A node
+// whose name was taken may still run, but it exits when it hears of that.
 bool FaultInjector::lose_coordinators() {
-  const std::vector<MemberId> all = alive();
+  std::vector<MemberId> all = alive();
+  for (const HostId host : copied_names_) {
+    if (hosts_.node(host) != nullptr) std::erase(all, hosts_.node(host)->self());
+  }
   if (lost_coordinators_ || !holds_in_all_tables([&](const Ranges& ranges) { return keep_one(ranges, all); })) {
     return false;
   }
