@@ -243,7 +243,7 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
   if (role == kRouterRole && shape_.replies_loading) must(settings.set(Setting::outage_reply, "loading"));
   if (role == kRouterRole && shape_.splits_commands) {
     must(settings.set(Setting::split_commands,
-                      concat("del,exists,mget,mset,touch,unlink", shape_.splits_flushes ? ",flushall" : "")));
+                      concat("del,exists,mget,mset,touch,unlink", shape_.splits_flushes ? ",flushall,flushdb" : "")));
   }
   if (role == kRouterRole && shape_.listening_clients > 0) must(settings.set(Setting::notify_keyspace_events, "K$"));
   if (role == kNodeRole) must(settings.set(Setting::maxmemory, concat(shape_.maxmemory)));
