@@ -45,7 +45,8 @@ struct NodeView {
     return settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
   }
   // Such a node cannot promise to get on with a request, so it asks no sender to wait longer [lapses-end-waits].
-  [[nodiscard]] bool keeps_lapsing() const {
+  [[nodiscard]] bool lacks_steady_lease() const {
+    if (last_lapse_at && !serving() && now.mono >= *last_lapse_at + request_timeout() / 2) return true;
     return earlier_lapse_at && now.mono < *earlier_lapse_at + 2 * request_timeout();
   }
   void note_lapse() { earlier_lapse_at = std::exchange(last_lapse_at, now.mono); }

@@ -539,7 +539,7 @@ void RouterRequests::tell_who_waits() {
   if (view_.now.mono < tell_at_ || (requests_.empty() && !store_.busy.any())) return;
   const Micros interval = view_.request_timeout() / 3;
   tell_at_ = view_.now.mono + interval;
-  if (view_.keeps_lapsing()) return;
+  if (view_.lacks_steady_lease()) return;
   for (const auto& [slot, to] : requests_.in_line()) {
     const bool is_old = to.has_queued || to.came_at + interval <= view_.now.mono;
     if (is_old && to.link != kNoConn) answer(to.link, to.request, slot, ReplyStatus::in_line, {});

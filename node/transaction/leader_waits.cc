@@ -78,7 +78,7 @@ void TransactionLeader::give_up(Running& running) {
 
 void TransactionLeader::tell_sender(Running& running) {
   running.tells_at = view_.now.mono + view_.request_timeout() / 2;
-  if (view_.keeps_lapsing()) return;
+  if (view_.lacks_steady_lease()) return;
   const Destination& to = running.requested.to;
   const protocol::Reply told{to.request, store_.chains().epoch(running.requested.slot), protocol::ReplyStatus::in_line};
   messenger_.send(to.link, protocol::FrameType::reply, encode(told));

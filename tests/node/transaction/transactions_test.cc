@@ -354,6 +354,17 @@ TEST_CASE("TransactionLeader: a node that keeps losing its lease asks no router 
   CHECK(tells_within(4 * kSecond));
 }
 
+TEST_CASE("TransactionLeader: a node that stays without a lease asks no router to wait", "[lapses-end-waits]") {
+  Leading leading(kSecond);
+  leading.exec(1, 1, {{"INCR", "a"}, {"INCR", "b"}});  // the other slot never commits its vote
+  const auto tells_within = [&](Micros time) {
+    for (; time > 0; time -= kSecond / 10) leading.scene.advance(kSecond / 10);
+    return std::ranges::count(leading.scene.replies(leading.router), "1 8 1 ") > 0;
+  };
+  CHECK(tells_within(3 * kSecond));
+  CHECK_FALSE(tells_within(4 * kSecond));
+}
+
 TEST_CASE("TransactionLeader: what its sender has given up does not run behind what that has written since",
           "[run-once]") {
   Leading leading;
