@@ -289,7 +289,9 @@ class Operator:
         for node, weight in weights.items():
             # A node has at most one copy of a slot, so the others take the surplus of a heavy node.
             share = min(1, IMBALANCE * weight * max(COPIES / total, (COPIES - 1) / (total - most)))
-            data = (1 if self.options.unsharded or self.options.spread else share) * (self.options.data_mb << 20)
+            if self.options.unsharded or self.options.spread:
+                share = weight  # One worker may hold the home, and it has only its own part of the disk.
+            data = share * (self.options.data_mb << 20)
             size = int(data * (DATA_FACTOR + WRITE_SECONDS / actions.OVERWRITE_SECONDS)) + RESERVE_BYTES
             size += COORDINATOR_BYTES
             disk = self.cluster.disks[node.host.name]
