@@ -272,12 +272,12 @@ class Cluster:
             self.members.pop(name, None)
             node.inner = InnerRouter(name, node, self.directory, self.common)
 
-    def begin_with_home(self, spreads_by_itself):
+    def begin_unsharded(self, spreads_by_itself=True):
         """Call it before the first start."""
         for coordinator in self.role("coordinator"):
             coordinator.set_option("--sharding", "no")
-        for node in self.role("node"):
-            node.set_option("--auto-spread", "yes" if spreads_by_itself else "no")
+        for node in () if spreads_by_itself else self.role("node"):
+            node.set_option("--auto-spread", "no")
 
     def pairs(self):
         """The nodes that have a router inside."""

@@ -425,7 +425,7 @@ def main():
     torture, status = options.mode(options, directory), 1
     if options.unsharded or options.spread:
         # An operator compares the rules with those that it has set, and greedy clients must not meet a move of keys.
-        torture.cluster.begin_with_home(spreads_by_itself=options.spread and not (options.operator or options.greedy))
+        torture.cluster.begin_unsharded(spreads_by_itself=options.spread and not (options.operator or options.greedy))
     try:
         status = torture.run() or (check_local_reads(torture.cluster) if options.router_inside else 0)
         status = status or (sharding.check_switches(torture.cluster) if options.switches else 0)
