@@ -6,8 +6,8 @@
 
 namespace chainring::io {
 
-DiskThread::DiskThread(std::shared_ptr<Disk> disk, std::function<void()> on_done)
-    : disk_(std::move(disk)), on_done_(std::move(on_done)) {
+DiskThread::DiskThread(std::shared_ptr<Disk> disk, std::function<void()> wake, Wakes wakes)
+    : disk_(std::move(disk)), wake_(std::move(wake)), wakes_(wakes) {
   ::sem_init(&has_jobs_, 0, 0);
 }
 
@@ -40,8 +40,14 @@ void DiskThread::work() {
     const std::shared_ptr<Job> job = std::move(jobs_.front());
     jobs_.pop_front();
     lock.unlock();
+    if (job->kind == Kind::aside) {
+      if (!aside_) aside_ = std::make_unique<DiskThread>(disk_, wake_, wakes_);
+      job->kind = Kind::plain;
+      aside_->enqueue(job);
+      continue;
+    }
     job->run(*disk_);
-    if (on_done_) on_done_();
+    if (wake_ && (wakes_ == Wakes::after_each_job || job->kind == Kind::awaited)) wake_();
   }
 }
 

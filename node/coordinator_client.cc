@@ -214,7 +214,7 @@ void CoordinatorClient::send_heartbeat() {
   heartbeat.disk.is_stalled |= !has_read_directory();
   heartbeat.log = append_log_.report();
   heartbeat.log.has_outdated |= disk_copies_.has_log();
-  heartbeat.sync_time = heartbeat.log.state == protocol::LogState::counts ? append_log_.figures().last_sync_took : 0;
+  heartbeat.sync_time = append_log_.sync_time();
   heartbeat.room = store_.memory.copy_room();
   heartbeat.silent_members = member_links_.silent_members();
   heartbeat.witness = {member_links_.watched(), grants_.lateness()};

@@ -70,6 +70,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   ++view_.turn;
   if (append_log_.needs_marks() && view_.cut.tick(view_.key_time(), now.mono)) spread_cut();
   sessions_.begin_turn(now);
+  if (append_log_.holds_records()) append_log_.release_records();
   if (overload_.begin_turn(now)) report_overload();
   if (accepted_links_.any_waiting()) unread_links_ = accepted_links_.take_waiting();
   if (direct_clients_.has_walks()) direct_clients_.continue_walk();
@@ -183,9 +184,9 @@ void Node::on_event(const NetEvent& event) {
 void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) {
   using protocol::FrameType;
   if (Chains::handles(frame.type)) {
-    if (frame.type != FrameType::records && frame.type != FrameType::ack && frame.type != FrameType::ack_wanted)
-      agenda_.wake_all();
-    if (frame.type == FrameType::ack) accepted_links_.note_acknowledgement();
+    const bool may_commit = frame.type == FrameType::ack || frame.type == FrameType::synced;
+    if (frame.type != FrameType::records && !may_commit && frame.type != FrameType::ack_wanted) agenda_.wake_all();
+    if (may_commit) accepted_links_.note_acknowledgement();
     const Status taken = store_.chains().on_frame(from, frame.type, frame.payload);
     if (!taken.ok()) log_.warning(concat("from node ", peer.id, ": ", taken.message()));
     return;
@@ -365,6 +366,7 @@ void Node::apply_table(const protocol::TableMessage& message) {
   append_log_.follow_table();
   recent_records_.follow_table();
   member_links_.follow_table();
+  append_log_.release_records();
   if (store_.chains().learner().returns() != was_out) {
     log_.info(was_out
                   ? "this node has no outdated copies any more"

@@ -30,7 +30,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
 
   [[nodiscard]] Status start(Now now) override;
   void turn(Now now, std::span<const NetEvent> events) override;
-  [[nodiscard]] Micros next_wake() const override { return agenda_.next_wake(); }
+  [[nodiscard]] Micros next_wake() const override { return append_log_.has_disk_news() ? 0 : agenda_.next_wake(); }
   [[nodiscard]] std::string_view overslept() const override { return agenda_.overslept(); }
   void request_stop(Now now) override;
   [[nodiscard]] uint64_t stop_progress() const override {

@@ -179,6 +179,25 @@ size_t Table::replicas_of_all(MemberId head) const {
   return replicas_of(slots);
 }
 
+std::optional<size_t> Table::complete_logs_of(std::span<const uint16_t> places, bool should_be) const {
+  using protocol::LogState;
+  const auto shows_syncs = [&](const protocol::LogStatus& log) {
+    const protocol::TableMember* const writer = member(log.member);
+    return writer != nullptr && writer->state != protocol::MemberState::gone &&
+           (log.state == LogState::complete || (should_be && log.state == LogState::behind));
+  };
+  if (!has_ranges() || std::ranges::none_of(message_.logs, shows_syncs)) return std::nullopt;
+  const auto logs_of = [&](const protocol::TableRange& range) {
+    return static_cast<size_t>(std::ranges::count_if(
+        range.chain, [&](MemberId id) { return log_status_of(message_.logs, id).state == LogState::complete; }));
+  };
+  if (places.empty()) return logs_of(std::ranges::min(message_.ranges, {}, logs_of));
+  size_t least = SIZE_MAX;
+  for (const uint16_t place : places)
+    least = std::min(least, place < kSlotCount ? logs_of(range(place)) : message_.coordinators.size() / 2 + 1);
+  return least;
+}
+
 uint32_t count_slots_of(MemberId member, std::span<const protocol::TableRange> ranges) {
   uint32_t count = 0;
   for (const protocol::TableRange& range : ranges) {

@@ -67,6 +67,9 @@ class Table {
   [[nodiscard]] size_t replicas_of(std::span<const uint16_t> places) const;
   // The same for all slots, or for those that `head` heads; 0 when there are none.
   [[nodiscard]] size_t replicas_of_all(MemberId head = kNoMember) const;
+  // The fewest complete logs that one of these places has, or one of all slots if none is given [logs-are-complete].
+  // Returns nullopt if no log is complete, unless they `should_be`, and one is behind.
+  [[nodiscard]] std::optional<size_t> complete_logs_of(std::span<const uint16_t> places, bool should_be) const;
 
  private:
   protocol::TableMessage message_;

@@ -567,6 +567,10 @@ bool Requests::is_out_of_memory(session::Place place) const {
   return is_slot(place) && std::any_of(chain.begin(), chain.end(), refuses);
 }
 
+std::optional<size_t> Requests::complete_logs(std::span<const session::Place> written) const {
+  return table_.complete_logs_of(written, settings_.text(Setting::appendfsync) == "always");
+}
+
 int64_t Requests::replicas(std::span<const session::Place> written) const {
   return static_cast<int64_t>(written.empty() ? table_.replicas_of_all() : table_.replicas_of(written));
 }

@@ -93,6 +93,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   }
   [[nodiscard]] int64_t memory_limit() const override { return diagnostics_.memory_limit(); }
   [[nodiscard]] int64_t replicas(std::span<const session::Place> written) const override;
+  [[nodiscard]] std::optional<size_t> complete_logs(std::span<const session::Place> written) const override;
 
   // ---- Dispatcher::Receiver
   void answered(const Recipient& to, Ending ending, std::string_view reply) override;

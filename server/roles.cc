@@ -22,7 +22,8 @@ constexpr Micros kCountFileInterval = kMicrosPerSecond / 4;
 template <auto make_role>
 Result<std::unique_ptr<Process>> make_server(RoleParts parts) {
   if (auto disk = io::RealDisk::open_shared(std::string(parts.settings.text(Setting::dir)))) {
-    parts.facts.disk = std::make_shared<io::DiskThread>(*std::move(disk));
+    parts.facts.disk = std::make_shared<io::DiskThread>(*std::move(disk), parts.make_waker(),
+                                                        io::DiskThread::Wakes::after_awaited_jobs);
   } else {
     parts.log.warning(concat("this process saves no data: ", disk.status().message()));
   }

@@ -233,7 +233,8 @@ Clients::Outcome Clients::serve(Client& client) {
 // which may be judged again.
 bool Clients::follows_earlier_requests(const Client& client, const CommandSpec& command) const {
   if (command.has(protocol::kPlain)) return false;
-  if (command.id == CommandId::wait || command.id == CommandId::client_no_touch) return !client.transaction.open();
+  if (command.id == CommandId::wait || command.id == CommandId::waitaof || command.id == CommandId::client_no_touch)
+    return !client.transaction.open();
   if (command.id == CommandId::reset && connections_->no_touch().contains(client.id)) return true;
   return command.has(protocol::kNoAuth) && users_.is_in_use();
 }

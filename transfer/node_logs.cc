@@ -4,8 +4,25 @@
 #include "engine/keyspace/key_store.h"
 #include "engine/rdb/slot_file.h"
 #include "node/disk/log_replay.h"
+#include "node/disk/map_format.h"
 
 namespace chainring::transfer {
+namespace {
+
+bool is_complete_log(const std::string& directory, const node::LogFileName& log) {
+  const Result<io::FilePieces> next =
+      io::read_pieces(concat(directory, '/', node::map_file_name(log.node, log.cluster_id)));
+  if (!next) return false;
+  std::string bytes;
+  for (Result<std::string> piece = (*next)(); piece && !piece->empty(); piece = (*next)()) bytes += *piece;
+  const Result<node::StoredMap> map = node::parse_map_file(bytes);
+  return map && std::ranges::any_of(map->table.members, [&](const protocol::TableMember& member) {
+           return member.incarnation == log.writer &&
+                  log_status_of(map->table.logs, member.id).state == protocol::LogState::complete;
+         });
+}
+
+}  // namespace
 
 std::optional<Millis> NodeLog::end_of(Slot slot) const {
   const protocol::DiskCopy& report = survey.report();
@@ -41,7 +58,8 @@ void NodeLogs::add(const std::string& directory, const std::vector<std::string>&
     node::LogSurvey survey(input_in(directory), names, {});
     survey.close_at_last_seal();
     if (survey.report().slots.empty() && survey.report().trouble.empty()) continue;
-    found.push_back({directory, names.back(), std::move(survey), bytes_read_ - read_before});
+    found.push_back({directory, names.back(), std::move(survey), bytes_read_ - read_before,
+                     is_complete_log(directory, names.back())});
   }
 }
 
@@ -59,6 +77,8 @@ NodeLogs::Choice NodeLogs::choose(const ImportSlots& wanted, Millis after) const
 
 // The cut that the leader would choose for a start from these logs [one-cut].
 protocol::Cut NodeLogs::common_cut(const Choice& choice) const {
+  if (std::ranges::all_of(choice, [&](const auto& one) { return found[one.first].is_complete; }))
+    return protocol::kAllRecords;
   std::set<const protocol::DiskCopy*> logs;
   for (const auto& [index, slots] : choice) logs.insert(&found[index].survey.report());
   const protocol::DiskCopy* const first = protocol::log_that_ends_first(logs);

@@ -16,6 +16,7 @@ struct NodeLog {
   node::LogFileName last_file;
   node::LogSurvey survey;
   uint64_t bytes = 0;
+  bool is_complete = false;  // the cluster map beside it says so [logs-are-complete]
 
   [[nodiscard]] std::string path() const { return std::filesystem::path(directory) / last_file.text(); }
   // The time of keys up to which it has the slot. Returns nullopt if it lacks the slot, or if damage ends the slot.

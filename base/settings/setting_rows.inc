@@ -189,7 +189,7 @@ SETTING(save_on_stop, "save-on-stop", boolean, persistence, .initial = "yes", .l
     .doc = "Whether nodes save their slots in dir during a graceful shutdown of the cluster, for the next start.")
 SETTING(appendonly, "appendonly", boolean, persistence, .initial = "no", .live = true, .shared = true, .everyday = true,
     .doc =
-    "Whether each node writes its changes to an append-only log in dir, and syncs it every second. The data then "
+    "Whether each node writes its changes to an append-only log in dir. The data then "
     "survives a crash of all nodes. With yes, nodes also save on stop. If it is not set, the cluster does what "
     "initial-appendonly chose at its first start.")
 SETTING(initial_appendonly, "initial-appendonly", choice, persistence, .roles = kCoordinator, .initial = "no",
@@ -199,8 +199,8 @@ SETTING(initial_appendonly, "initial-appendonly", choice, persistence, .roles = 
            "keeps its choice.")
 SETTING(appendfsync, "appendfsync", choice, persistence, .initial = "everysec", .choices = "always|everysec|no",
     .live = true, .shared = true,
-    .doc = "Nodes always sync their append-only logs every second, so no works like everysec. The value always is "
-           "refused together with appendonly yes, because no write waits for a sync.")
+    .doc = "With always, a write is acknowledged only when it is synced in the append-only logs of its chain, so a "
+           "power cut loses nothing. With everysec, nodes sync their logs every second, and no works like that too.")
 SETTING(auto_aof_rewrite_min_size, "auto-aof-rewrite-min-size", bytes, persistence, .initial = "67108864", .live = true,
     .shared = true,
     .doc = "A node rewrites its append-only log when the log has doubled, and has at least this size.")

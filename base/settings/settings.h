@@ -81,11 +81,6 @@ struct SettingSpec {
 // CONFIG SET NAME default, at a router: each process has the value of its own again. No shared setting takes this text.
 inline constexpr std::string_view kOwnValue = "default";
 
-// Why `appendfsync always` is refused.
-inline constexpr std::string_view kNoSyncPerWrite =
-    "appendfsync: always is not supported together with appendonly yes, because no write waits for a sync; use "
-    "everysec";
-
 // A further name that Redis has for a setting.
 struct SettingAlias {
   std::string_view name;

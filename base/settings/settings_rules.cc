@@ -158,11 +158,6 @@ void check_memory_limit(const Settings& settings, Violations& violations) {
                      " bytes; give a size with its unit, such as 512mb");
 }
 
-// The operator must not believe that acknowledged writes are synced.
-void check_log(const Settings& settings, Violations& violations) {
-  violations.require(!settings.flag(S::appendonly) || settings.text(S::appendfsync) != "always", kNoSyncPerWrite);
-}
-
 }  // namespace
 
 Status Settings::validate() const {
@@ -175,7 +170,6 @@ Status Settings::validate() const {
   if (role_ == kRouterRole || role_ == kUpCommand) check_sentinel(*this, violations);
   check_tls(*this, violations);
   check_times(*this, violations);
-  check_log(*this, violations);
   check_memory_limit(*this, violations);
   if (role_ == kCoordinatorRole || role_ == kUpCommand) check_coordination(*this, violations);
   return std::move(violations).status();

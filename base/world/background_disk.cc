@@ -6,9 +6,10 @@
 
 namespace chainring {
 
-std::shared_ptr<const BackgroundDisk::Job> BackgroundDisk::submit(std::function<Status(Disk&)> work) {
+std::shared_ptr<const BackgroundDisk::Job> BackgroundDisk::submit(std::function<Status(Disk&)> work, Kind kind) {
   auto job = std::make_shared<Job>();
   job->work = std::move(work);
+  job->kind = kind;
   enqueue(job);
   return job;
 }

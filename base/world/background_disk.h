@@ -21,8 +21,14 @@ class BackgroundDisk {
   // Where a finished job does not wake the loop (io/disk_thread.h), its owner looks again after so long.
   static constexpr Micros kPollInterval = kMicrosPerMilli;
 
+  enum class Kind : uint8_t {
+    plain,
+    awaited,  // its end wakes the loop
+    aside,    // later jobs need not wait for its end, so it may share only the disk with them
+  };
   struct Job {
     std::function<Status(Disk&)> work;
+    Kind kind = Kind::plain;
     Status status;  // once it is done
     std::atomic<bool> done = false;
 
@@ -33,7 +39,7 @@ class BackgroundDisk {
   };
 
   virtual ~BackgroundDisk() = default;
-  std::shared_ptr<const Job> submit(std::function<Status(Disk&)> work);
+  std::shared_ptr<const Job> submit(std::function<Status(Disk&)> work, Kind kind = Kind::plain);
 
  private:
   virtual void enqueue(std::shared_ptr<Job> job) = 0;

@@ -179,6 +179,7 @@ struct StatusSummary {
     std::optional<std::string> outside = {};      // why it has no place despite `join yes`, and what gives it one
     std::optional<bool> ready = {};               // true: the leader has found it ready
     std::optional<LoadingReport> loading = {};
+    std::optional<int64_t> sync_us = {};  // how long a sync of its log takes, if writes wait for that
   };
   struct Router {
     std::string name, host;
@@ -302,7 +303,7 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::Latency, (), (count, mean_us, p99_us))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Member, (),
                       (id, name, incarnation, host, port, state, lease_ms, renewed, head_slots, slots, weight, placed,
                        failure_host, zone, load, reads, writes, worker_of, workers, log, log_trouble, outside, ready,
-                       loading))
+                       loading, sync_us))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Router, (),
                       (name, host, port, version, last_heard_ms, worker_of, incarnation, ready, inside))
 BOOST_DESCRIBE_STRUCT(StatusSummary::SlotCounts, (), (assigned, served, changing, lost, standing, short_of))

@@ -234,6 +234,12 @@ bool is_told_as_problem(const StatusReport& report, const std::string& text) {
 
 std::string logs_text(const StatusReport& report) {
   std::string out;
+  const auto slowest = std::ranges::max_element(report.members, {}, &StatusReport::Member::sync_us);
+  if (slowest != report.members.end() && slowest->sync_us) {
+    append_text(out, "appendfsync always: writes wait for the disks, and the slowest is that of ",
+                printable(slowest->name), ", with ", *slowest->sync_us / 1000, '.', *slowest->sync_us % 1000 / 100,
+                " ms for a sync\n");
+  }
   if (report.log_wait && !report.log_wait->logs.empty()) append_text(out, '\n', to_text(*report.log_wait), '\n');
   if (report.went_back && !report.log_wait && !is_told_as_problem(report, report.went_back->text))
     append_text(out, printable(report.went_back->text), '\n');

@@ -3,18 +3,20 @@
 #include <algorithm>
 #include <utility>
 
+#include "coordinator/requests/sync_promise.h"
+
 namespace chainring::coordinator {
 
-void Propagation::answer_when_known(const Origin& origin, std::string reply, bool with_users) {
-  answers_.push_back({origin, std::move(reply), state_.shared_revision(), with_users ? state_.users_revision() : 0,
-                      leases_.all_expired_at(env_.now.mono)});
+void Propagation::answer_when_known(const Origin& origin, std::string reply, Subjects subjects) {
+  answers_.push_back({origin, std::move(reply), state_.shared_revision(), subjects.users ? state_.users_revision() : 0,
+                      leases_.all_expired_at(env_.now.mono), subjects.logs});
   tick();
 }
 
 void Propagation::tick() {
   std::erase_if(answers_, [this](HeldAnswer& one) {
     one.due_at = known_at(one);
-    if (one.due_at > env_.now.mono) return false;
+    if (one.due_at > env_.now.mono || (one.awaits_logs && awaits_logs(one))) return false;
     for (const auto& [conn, peer] : peers_.all()) {
       if (peer.relies_on_queries())
         peers_.find(conn)->users_promised = std::max(peer.users_promised, one.users_revision);
@@ -22,6 +24,19 @@ void Propagation::tick() {
     replies_.done(one.origin, one.reply);
     return true;
   });
+}
+
+// The first copies into a log can take minutes, and a router lets a request time out unless it hears of it.
+bool Propagation::awaits_logs(HeldAnswer& answer) {
+  const SyncPromise promise = sync_promise_of(state_);
+  if (promise == SyncPromise::fails) answer.reply = protocol::error_reply(kSyncPromiseFails);
+  if (promise != SyncPromise::under_way) return false;
+  if (env_.now.mono >= answer.tell_at) {
+    answer.tell_at = env_.now.mono + env_.micros(Setting::heartbeat_ms);
+    if (answer.origin.link != kNoConn) replies_.answer(answer.origin, ReplyStatus::in_line, {});
+  }
+  answer.due_at = answer.tell_at;
+  return true;
 }
 
 // A node without a lease serves nothing, and it learns all changes before it gets the next one.

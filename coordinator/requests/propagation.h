@@ -21,8 +21,13 @@ class Propagation {
               const UserFeed& user_feed)
       : env_(env), state_(state), peers_(peers), replies_(replies), leases_(leases), user_feed_(user_feed) {}
 
-  // Sends the reply once all processes know the present state. `with_users`: that includes the users.
-  void answer_when_known(const Origin& origin, std::string reply, bool with_users);
+  // What else a change concerns.
+  struct Subjects {
+    bool users = false;  // all processes have to know them too
+    bool logs = false;   // the promise of `appendfsync always` has to hold [always-agreed]
+  };
+  // Sends the reply once all processes know the present state.
+  void answer_when_known(const Origin& origin, std::string reply, Subjects subjects);
   void tick();
   [[nodiscard]] Micros next_tick() const;
   void abort_requests();  // the outcome of all held answers is unknown
@@ -34,9 +39,12 @@ class Propagation {
     uint64_t revision = 0;
     uint64_t users_revision = 0;  // 0: the users do not matter
     Micros leases_end_at = 0;     // of all leases from before the change
-    Micros due_at = 0;            // unless a process confirms the change earlier
+    bool awaits_logs = false;
+    Micros due_at = 0;   // unless a process confirms the change earlier
+    Micros tell_at = 0;  // when its router hears again that the logs are under way
   };
 
+  [[nodiscard]] bool awaits_logs(HeldAnswer& answer);
   [[nodiscard]] Micros known_at(const HeldAnswer& answer) const;
   [[nodiscard]] bool nodes_know(uint64_t revision) const;
 

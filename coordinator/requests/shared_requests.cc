@@ -6,6 +6,7 @@
 
 #include "base/settings/eviction_scope.h"
 #include "base/text.h"
+#include "coordinator/requests/sync_promise.h"
 #include "engine/script/names_publish.h"
 #include "protocol/command/version_gate.h"
 #include "session/users/user_changes.h"
@@ -27,31 +28,11 @@ Result<RaiseTokensEntry> plan_raise(std::span<const std::string_view> args) {
   return RaiseTokensEntry{*above};
 }
 
-// A router checks CONFIG SET against its own settings. It does not know the nodes' files, nor what another router is
-// setting at the same time.
-Result<SharedEntry> refuse_sync_per_write(Result<SharedEntry> entry, const State& state) {
-  if (!entry.ok()) return entry;
-  const auto after = [&](std::string_view name) -> std::string_view {
-    for (const auto* const settings : {&std::as_const(entry->settings), &state.shared_settings().settings()}) {
-      const auto found = std::ranges::find(*settings, name, &protocol::SharedSetting::name);
-      if (found != settings->end()) return found->value;
-    }
-    return kOwnValue;
-  };
-  const auto concerns_log = [](const protocol::SharedSetting& one) {
-    return one.name == "appendonly" || one.name == "appendfsync";
-  };
-  if (std::ranges::none_of(entry->settings, concerns_log) || after("appendfsync") != "always") return entry;
-  const auto has_log = [](const protocol::LogStatus& log) { return log.state != protocol::LogState::off; };
-  const bool logs = after("appendonly") == kOwnValue ? std::ranges::any_of(state.ring().table().logs, has_log)
-                                                     : after("appendonly") == "yes";
-  if (!logs) return entry;
-  return Status(ErrorCode::invalid_argument, concat("ERR CONFIG SET failed - ", kNoSyncPerWrite));
-}
-
-// The routers of the previous release would not take these names [new-behaviour-waits].
-Result<SharedEntry> refuse_new_split_commands(Result<SharedEntry> entry, WireVersion version) {
+// The processes of the previous release would not take these values [new-behaviour-waits].
+Result<SharedEntry> refuse_new_values(Result<SharedEntry> entry, const State& state, WireVersion version) {
   if (!entry.ok() || version >= kGrowthVersion) return entry;
+  if (turns_syncs_on(entry->settings, state))
+    return Status(ErrorCode::invalid_argument, protocol::needs_finished_upgrade("appendfsync always"));
   const auto split = std::ranges::find(entry->settings, "split-commands", &protocol::SharedSetting::name);
   for (const std::string_view name : {"exec", "flushall", "flushdb", "swapdb"}) {
     if (split != entry->settings.end() && split->value.find(name) != std::string::npos)
@@ -166,8 +147,8 @@ void SharedRequests::run(LeaderRequest request) {
     return replies_.done(request.origin, concat(':', bound, "\r\n"));
   }
   if (request.spec->has(protocol::kSetsForAll)) {
-    Result<SharedEntry> entry = refuse_sync_per_write(plan_settings(request.command(), locks_.time()), state_);
-    return propose(refuse_new_split_commands(std::move(entry), env_.version().current()));
+    return propose(
+        refuse_new_values(plan_settings(request.command(), locks_.time()), state_, env_.version().current()));
   }
   propose(plan_scripts(request.command(), state_.scripts().catalogue()));
 }
@@ -237,7 +218,9 @@ void SharedRequests::answer(const LeaderRequest& request, const RequestOutcome& 
     return replies_.done(request.origin, reply);
   }
   const bool of_users = protocol::changes_users(*request.spec) && state_.users().is_in_use();
-  propagation_.answer_when_known(request.origin, std::move(reply), of_users);
+  const bool of_logs = request.spec->id == protocol::CommandId::config_set && reply.starts_with('+') &&
+                       std::ranges::any_of(request.command().args, is_setting_of_logs);
+  propagation_.answer_when_known(request.origin, std::move(reply), {.users = of_users, .logs = of_logs});
 }
 
 // Nodes hear of a pause a little later than routers, with their next lease. So hardly any write comes to a head that

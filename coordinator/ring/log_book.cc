@@ -14,7 +14,22 @@ bool LogBook::withholds_lease(MemberId member) const {
   const auto report = reports_.find(member);
   const AppendLogNote* const note = ring_.stop().append_logs.of(member);
   return report != reports_.end() && note != nullptr && note->status.state == protocol::LogState::counts &&
-         report->second.change > note->status.change;
+         report->second.change > note->status.change && report->second.state != protocol::LogState::complete;
+}
+
+bool LogBook::is_last_disk(MemberId member) const {
+  const auto keeps_up = [&](MemberId id) {
+    const auto report = reports_.find(id);
+    const AppendLogNote* const note = ring_.stop().append_logs.of(id);
+    return report != reports_.end() && note != nullptr && note->status.state == protocol::LogState::complete &&
+           report->second.change == note->status.change && ring_.member(id)->is_there();
+  };
+  const auto needs_it = [&](const std::vector<MemberId>& chain) {
+    return std::ranges::count(chain, member) != 0 && std::ranges::none_of(chain, keeps_up);
+  };
+  return ring_.stop().append_logs.state_of(member) == protocol::LogState::complete &&
+         std::ranges::any_of(ring_.ranges(),
+                             [&](const auto& one) { return needs_it(one.chain) || needs_it(one.next_chain); });
 }
 
 bool LogBook::makes_room_first(MemberId member) const {
@@ -24,7 +39,7 @@ bool LogBook::makes_room_first(MemberId member) const {
     const auto report = reports_.find(id);
     return id != member && report != reports_.end() && report->second.has_outdated && ring_.member(id)->is_there();
   };
-  const auto counts = [&](MemberId id) { return logs.state_of(id) == protocol::LogState::counts; };
+  const auto counts = [&](MemberId id) { return log_counts(logs.state_of(id)); };
   bool is_needed = false;
   for (const protocol::TableRange& range : ring_.ranges()) {
     if (std::ranges::count(range.chain, member) == 0 || std::ranges::any_of(range.chain, counts)) continue;
@@ -41,7 +56,8 @@ std::vector<LogStateEntry> LogBook::news() {
     const AppendLogNote* const note = ring_.stop().append_logs.of(id);
     const bool is_gone = ring_.member(id) == nullptr || ring_.member(id)->gone();
     if (is_gone || (note != nullptr && note->status.change >= report.change)) return true;
-    entries.push_back({{id, report.change, report.state}, report.synced});
+    if (!report.is_only_slow || !is_last_disk(id))
+      entries.push_back({{id, report.change, report.state}, report.synced});
     return false;
   });
   return entries;
@@ -56,7 +72,7 @@ std::optional<LogLengthsEntry> LogBook::take_lengths(Micros now) {
   LogLengthsEntry entry;
   for (const auto& [id, report] : reports_) {
     const AppendLogNote* const note = ring_.stop().append_logs.of(id);
-    if (note == nullptr || note->status.state != protocol::LogState::counts) continue;
+    if (note == nullptr || !log_counts(note->status.state)) continue;
     if (report.synced > note->length_expected) entry.lengths.push_back({id, report.synced});
   }
   return entry.lengths.empty() ? std::nullopt : std::optional(entry);

@@ -28,7 +28,7 @@ class LogBook {
   // When no disk of a chain has room for a new log beside the old one, its newest member removes its old log first. It
   // does so only while another running member still has one [superseded-logs-go].
   [[nodiscard]] bool makes_room_first(MemberId member) const;
-  // The changes of state that are not committed yet.
+  // The changes of state that are not committed yet. It leaves out a slow log that a chain needs [last-disk-stays].
   [[nodiscard]] std::vector<LogStateEntry> news();
   // Returns an entry once in kLengthsEvery, while there are logs.
   [[nodiscard]] std::optional<LogLengthsEntry> take_lengths(Micros now);
@@ -36,6 +36,8 @@ class LogBook {
   [[nodiscard]] std::optional<LogLengthsEntry> lengths_of(const SavedEntry& saves) const;
 
  private:
+  [[nodiscard]] bool is_last_disk(MemberId member) const;
+
   const RingState& ring_;
   std::map<MemberId, protocol::LogReport> reports_;  // of the members that have had a log
   std::set<MemberId> changed_;

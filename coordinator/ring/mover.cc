@@ -72,9 +72,7 @@ bool is_staying(const RingState& ring, const LeaseBook& leases, MemberId id, Mic
 // Whether the move would take the slots from the last disks that keep up with them [log-behind].
 bool leaves_last_log(const RingState& ring, const Chain& chain, const Chain& wanted) {
   const AppendLogs& logs = ring.stop().append_logs;
-  const auto keeps_log = [&](MemberId id) {
-    return logs.state_of(id) == protocol::LogState::counts && !ring.member(id)->draining;
-  };
+  const auto keeps_log = [&](MemberId id) { return log_counts(logs.state_of(id)) && !ring.member(id)->draining; };
   return logs.all_behind(wanted) && std::ranges::any_of(chain, keeps_log);
 }
 

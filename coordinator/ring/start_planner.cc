@@ -23,7 +23,7 @@ bool has_same_source(const LogSource& a, const LogSource& b) {
 }  // namespace
 
 LogWorth worth_of(const AppendLogNote& note, const DiskCopy& log) {
-  if (note.status.state != protocol::LogState::counts) return LogWorth::behind;
+  if (!log_counts(note.status.state)) return LogWorth::behind;
   if (log.length < note.length_demanded) return LogWorth::too_short;
   return log.length < note.length_expected ? LogWorth::doubtful : LogWorth::counts;
 }
@@ -36,8 +36,9 @@ bool StartPlanner::Offer::counts() const {
 bool StartPlanner::Offer::is_better_than(const Offer& other) const {
   const auto rank = [](const Offer& offer) {
     const bool counts = offer.counts();
-    return std::tuple(counts, counts && offer.worth == LogWorth::counts, counts && offer.copy->is_closed,
-                      counts ? offer.copy->last_mark : 0, std::min(offer.until, offer.copy->ends_at));
+    return std::tuple(counts, counts && offer.worth == LogWorth::counts, counts && offer.is_complete,
+                      counts && offer.copy->is_closed, counts ? offer.copy->last_mark : 0,
+                      std::min(offer.until, offer.copy->ends_at));
   };
   return rank(*this) != rank(other) ? rank(*this) > rank(other) : reader->listed.name < other.reader->listed.name;
 }
@@ -283,8 +284,10 @@ std::vector<StartPlanner::Offer> StartPlanner::offers_for(const protocol::TableR
       Offer& offer = offers.emplace_back(Offer{ring_.member(id), &log});
       const Member* const writer = ring_.members().find(log.writer);
       if (writer == nullptr || !ring::contains(range.chain, writer->listed.id)) continue;  // [log-of-the-chain]
-      if (const AppendLogNote* const note = ring_.stop().append_logs.of(writer->listed.id))
-        offer.worth = worth_of(*note, log);
+      const AppendLogNote* const note = ring_.stop().append_logs.of(writer->listed.id);
+      if (note == nullptr) continue;
+      offer.worth = worth_of(*note, log);
+      offer.is_complete = note->status.state == protocol::LogState::complete;
     }
   }
   return offers;
@@ -339,6 +342,14 @@ std::vector<protocol::KeptCut> StartPlanner::cuts_to_keep(const RangeList& range
   return kept;
 }
 
+// How a log is read if no other log needs a cut [logs-are-complete]. A log that does not count keeps no transaction
+// whole anyway, so a node that syncs each write loses nothing of it to a cut [serve-older].
+std::optional<protocol::Cut> StartPlanner::end_without_cut(const Offer& offer) const {
+  if (offer.counts()) return offer.is_complete ? std::optional(protocol::kAllRecords) : std::nullopt;
+  const bool syncs = ring_.stop().append_logs.state_of(offer.reader->listed.id) == protocol::LogState::complete;
+  return syncs ? std::optional(protocol::kNoCut) : std::nullopt;
+}
+
 protocol::LogStart StartPlanner::start_for(const std::vector<Choice>& choices, const RangeList& ranges) const {
   const protocol::LogStart& earlier = ring_.stop().append_logs.start();
   protocol::LogStart start{.moment = INT64_MAX, .kept_cuts = cuts_to_keep(ranges)};
@@ -346,16 +357,21 @@ protocol::LogStart StartPlanner::start_for(const std::vector<Choice>& choices, c
     const auto at = std::ranges::find(start.kept_cuts, choice.range->epoch, &protocol::KeptCut::epoch);
     return at == start.kept_cuts.end() ? nullptr : &*at;
   };
+  const bool needs_cut = std::ranges::any_of(choices, [&](const Choice& one) {
+    return kept_cut(one) == nullptr && one.offer.counts() && !one.offer.is_complete;
+  });
+  const auto own_end = [&](const Choice& one) { return needs_cut ? std::nullopt : end_without_cut(one.offer); };
   std::set<const DiskCopy*> logs;
   for (const Choice& choice : choices) {
-    if (kept_cut(choice) == nullptr) logs.insert(choice.offer.copy);
+    if (kept_cut(choice) == nullptr && !own_end(choice)) logs.insert(choice.offer.copy);
   }
   const DiskCopy* const first = protocol::log_that_ends_first(logs);
 
   for (const Choice& choice : choices) {
     const Offer& offer = choice.offer;
     const protocol::KeptCut* const kept = kept_cut(choice);
-    const protocol::Cut cut = kept != nullptr ? kept->cut : first != nullptr ? first->last_mark : protocol::kNoCut;
+    const protocol::Cut common = first != nullptr ? first->last_mark : protocol::kNoCut;
+    const protocol::Cut cut = kept != nullptr ? kept->cut : own_end(choice).value_or(common);
     protocol::append_run(
         start.sources,
         LogSource{choice.slot, choice.slot, choice.range->epoch, offer.reader->listed.id, offer.copy->writer, cut},

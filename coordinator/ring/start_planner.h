@@ -85,6 +85,7 @@ class StartPlanner {
     const protocol::DiskCopy* copy = nullptr;
     LogWorth worth = LogWorth::behind;  // also for a log whose writer is not in the slot's chain
     Millis until = 0;                   // see protocol::CopyRun
+    bool is_complete = false;           // no record was committed before it was synced there [logs-are-complete]
 
     [[nodiscard]] bool counts() const;
     [[nodiscard]] bool is_better_than(const Offer& other) const;
@@ -108,6 +109,7 @@ class StartPlanner {
   [[nodiscard]] Phase check_nodes(const RangeList& ranges, Micros now);
   [[nodiscard]] std::vector<Offer> offers_for(const protocol::TableRange& range, Micros now) const;
   [[nodiscard]] std::vector<Choice> choose(const RangeList& ranges, Micros now);
+  [[nodiscard]] std::optional<protocol::Cut> end_without_cut(const Offer& offer) const;
   [[nodiscard]] protocol::LogStart start_for(const std::vector<Choice>& choices, const RangeList& ranges) const;
   [[nodiscard]] std::optional<IntentionEntry> first_barrier(Micros now) const;
 

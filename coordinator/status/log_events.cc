@@ -20,7 +20,7 @@ void LogEvents::follow_states() {
   for (const Member& member : ring_.members()) {
     const MemberId id = member.listed.id;
     if (!member.is_there()) continue;
-    if (logs.state_of(id) == protocol::LogState::counts && behind_.contains(id))
+    if (log_counts(logs.state_of(id)) && behind_.contains(id))
       log_.info(concat("the append-only log of node ", member.listed.name, " has caught up, and counts again"));
     if (logs.state_of(id) != protocol::LogState::behind) continue;
     behind.insert(id);
@@ -41,9 +41,11 @@ void LogEvents::follow_start(Micros now) {
   const TableVersion start = ring_.stop().append_logs.start().id;
   if (start == told_start_) return;
   const std::optional<StatusReport::WentBack> back = went_back(ring_);
-  if (!back) pending_start_ = start;
-  if (!back || pending_start_ != start) return;
+  const bool has_ended = back || has_started_whole(ring_);
+  if (!has_ended) pending_start_ = start;
+  if (!has_ended || pending_start_ != start) return;
   told_start_ = start;
+  if (!back) return log_.info("the slots were loaded from append-only logs, with every acknowledged write");
   went_back_at_ = now;
   log_.warning(back->text);
 }

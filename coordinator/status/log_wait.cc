@@ -203,9 +203,16 @@ std::optional<LogWait> log_wait(const RingState& ring, const StartPlanner& plann
   return wait;
 }
 
+bool has_started_whole(const RingState& ring) {
+  const protocol::LogStart& start = ring.stop().append_logs.start();
+  const auto is_whole = [](const protocol::LogSource& source) { return source.cut == protocol::kAllRecords; };
+  return start.id != 0 && !start.is_doubtful && !start.is_older && std::ranges::all_of(start.sources, is_whole) &&
+         slots_being_started(ring).none();
+}
+
 std::optional<StatusReport::WentBack> went_back(const RingState& ring) {
   const protocol::LogStart& start = ring.stop().append_logs.start();
-  if (start.id == 0 || slots_being_started(ring).any()) return std::nullopt;
+  if (start.id == 0 || slots_being_started(ring).any() || has_started_whole(ring)) return std::nullopt;
   StatusReport::WentBack back;
   for (const protocol::LogSource& source : start.sources) {
     back.slots += source.last - source.first + 1;

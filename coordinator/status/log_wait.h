@@ -21,6 +21,8 @@ struct LogWait : LogWaitReport {
 // The last start from logs [crash-kept]. Returns nullopt if there has been none, while some of its slots are still
 // sealed, and when they have restarted empty since.
 [[nodiscard]] std::optional<StatusReport::WentBack> went_back(const RingState& ring);
+// Whether the last start from logs has ended, and the data has not gone back in it [logs-are-complete].
+[[nodiscard]] bool has_started_whole(const RingState& ring);
 
 // The number of slots whose writes are refused, because the logs of all their members are behind [log-brakes].
 [[nodiscard]] uint32_t slots_with_all_logs_behind(const RingState& ring);

@@ -223,9 +223,14 @@ void Reporter::add_health(StatusFacts& facts) const {
     if (peer.who.role == PeerRole::router && leader_.sick_hosts().links().is_router_cut_off(peer.who.incarnation, now))
       facts.cut_off_routers.insert(peer.who.id);
   }
-  // Nothing waits for the sync of a node, as long as it ends well before the next one.
   const auto add_disk = [&](const peer::PeerIdentity& who, Micros took) {
-    const Micros slow_from = who.role == PeerRole::node ? kMicrosPerSecond / 2 : env_.micros(Setting::election_ms);
+    const Member* const node = who.role == PeerRole::node ? ring_.members().find(who.incarnation) : nullptr;
+    // Unless writes wait for the sync of a node, it only has to end well before the next one.
+    Micros slow_from = who.role == PeerRole::node ? kMicrosPerSecond / 2 : env_.micros(Setting::election_ms);
+    if (node != nullptr && ring_.stop().append_logs.state_of(node->listed.id) == protocol::LogState::complete) {
+      facts.sync_times[node->listed.id] = took;
+      slow_from = env_.micros(Setting::lease_ms) / 4;
+    }
     if (took >= slow_from) facts.slow_disks[concat(peer::role_name(who.role), ' ', who.id)] = took;
   };
   facts.full_disks = group_.full_disks();

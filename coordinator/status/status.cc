@@ -76,6 +76,7 @@ NodeLogState reported_log_state(protocol::LogState state) {
     case protocol::LogState::starting:
       return NodeLogState::starting;
     case protocol::LogState::counts:
+    case protocol::LogState::complete:
       return NodeLogState::counts;
     case protocol::LogState::behind:
       return NodeLogState::behind;
@@ -135,6 +136,8 @@ std::vector<StatusReport::Member> member_reports(const RingState& ring, const St
     }
     const protocol::LogState log = ring.stop().append_logs.state_of(listed.id);
     if (log != protocol::LogState::off) out.log = reported_log_state(log);
+    if (log == protocol::LogState::complete && listed.state != protocol::MemberState::gone)
+      out.sync_us = facts.sync_times.contains(listed.id) ? facts.sync_times.at(listed.id) : 0;
     if (const auto known = facts.log_troubles.find(listed.id); known != facts.log_troubles.end())
       out.log_trouble = known->second;
     if (facts.stop.loading.contains(listed.id)) out.loading = facts.stop.loading.at(listed.id);

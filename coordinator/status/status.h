@@ -94,6 +94,7 @@ struct StatusFacts {
   bool are_all_users_off = false;
   StopStatus stop;
   std::map<MemberId, std::string> log_troubles;  // why append-only logs are behind, as their nodes have said
+  std::map<MemberId, Micros> sync_times;         // of the complete ones
   std::optional<int64_t> went_back_ms;           // since slots last started from append-only logs
   std::optional<ScalingStatus> scaling;
   std::optional<UpgradeReport> upgrade;

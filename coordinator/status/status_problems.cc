@@ -335,6 +335,21 @@ void find_mixed_logs(const RingState& ring, Findings& found) {
             "send CONFIG SET appendonly yes to a router, which sets it at all nodes");
 }
 
+void find_mixed_syncs(const RingState& ring, Findings& found) {
+  std::string without;
+  bool some_sync = false;
+  for (const Member& member : ring.members()) {
+    const protocol::LogState state = ring.stop().append_logs.state_of(member.listed.id);
+    some_sync = some_sync || (member.is_there() && state == protocol::LogState::complete);
+    if (member.is_there() && state == protocol::LogState::counts) append_listed(without, member.listed.name);
+  }
+  if (!some_sync || without.empty()) return;
+  found.add(Problem::appendonly_differs,
+            concat("appendfsync is always at some nodes, but not at ", without,
+                   ", so a power cut may lose acknowledged writes"),
+            "send CONFIG SET appendfsync always to a router, which sets it at all nodes");
+}
+
 // [no-log-shown] If only some nodes lack a log, find_mixed_logs() names them.
 void find_keys_without_log(const RingState& ring, const StatusFacts& facts, Findings& found) {
   const auto nodes = reporters_of(Problem::keys_without_log, ring, facts);
@@ -484,6 +499,7 @@ Findings find_problems(const RingState& ring, const StatusFacts& facts) {
   find_memory_problems(ring, facts, found);
   find_logs_behind(ring, facts, found);
   find_mixed_logs(ring, found);
+  find_mixed_syncs(ring, found);
   find_keys_without_log(ring, facts, found);
   find_small_disks(ring, facts, found);
   find_bad_start(ring, facts, found);

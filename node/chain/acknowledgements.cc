@@ -82,8 +82,7 @@ void Acknowledgements::split_batches() {
 
 void Acknowledgements::want(Slot slot, Sequence record) {
   SlotState& state = slots_[slot];
-  if (record <= std::max(state.acknowledged(), state.ack_wanted) || !state.active() || state.successor == kNoMember)
-    return;
+  if (record <= std::max(state.acknowledged(), state.ack_wanted) || !state.active()) return;
   state.ack_wanted = record;
   wanted_.push_back(slot);
 }

@@ -11,6 +11,15 @@ namespace {
           concat("record ", head.sequence, " of slot ", head.slot, " cannot be applied: ", why.message())};
 }
 
+WriteAnswer answer_in(const RecordQueue::Record& record) {
+  RecordBody body;
+  ByteReader reader(record.body().front);
+  const bool whole = read_front(reader, body);
+  ASSERT(whole, "what is kept was read when it came");
+  const protocol::RecordHead& head = record.head;
+  return {head.slot, head.sender, head.number, head.request, body.reply};
+}
+
 }  // namespace
 
 bool Applier::apply(SlotState& state, const protocol::RecordHead& head, const RecordBody& body) {
@@ -36,7 +45,7 @@ bool Applier::apply_changes(SlotState& state, const protocol::RecordHead& head, 
     return false;
   }
   if (head.sender != 0) senders_.record_all(head, body.earlier, body.long_reply.empty() ? body.reply : body.long_reply);
-  if (ChainLog* const log = writing_log()) log->applied(head, body);
+  log_record(head, body);
   if (backlog_.records(head.slot)) backlog_.add(head, {body.bytes});
   ++applied_;
   state.applied = head.sequence;
@@ -55,6 +64,7 @@ bool Applier::apply_copy(Slot slot, std::string_view ops) {
 void Applier::drop(Slot slot, bool outlived) {
   if (ChainLog* const log = writing_log()) log->dropped(slot);
   backlog_.forget(slot);
+  holds_.forget(slot);
   observer_.dropped(slot, outlived);
   mailboxes_.forget_slot(slot);  // the observer may still have sent some
 }
@@ -89,12 +99,11 @@ void Applier::forget_first(SlotState& state) {
 }
 
 [[gnu::noinline]] void Applier::answer_as_head(const RecordQueue::Record& record, bool committed) {
-  RecordBody body;
-  ByteReader reader(record.body().front);
-  const bool whole = read_front(reader, body);
-  ASSERT(whole, "what is kept was read when it came");
-  const protocol::RecordHead& head = record.head;
-  answers_->answer_as_head({head.slot, head.sender, head.number, head.request, body.reply}, committed);
+  answers_->answer_as_head(answer_in(record), committed);
+}
+
+bool Applier::answer_as_tail(const RecordQueue::Record& record, MemberId head) {
+  return answers_->answer_for(head, answer_in(record));
 }
 
 }  // namespace chainring::node

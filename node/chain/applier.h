@@ -12,6 +12,7 @@
 #include "node/chain/mailboxes.h"
 #include "node/chain/record.h"
 #include "node/chain/slot_state.h"
+#include "node/chain/sync_holds.h"
 #include "node/deduplication/deduplication_tables.h"
 
 namespace chainring::node {
@@ -39,7 +40,9 @@ class Applier {
   // Who sends the answers that records carry. Not owned.
   void answer_by(AnswerSink& answers) { answers_ = &answers; }
   [[nodiscard]] AnswerSink& answers() { return *answers_; }
-  void answer_as_head(const RecordQueue::Record& record, bool committed);  // see AnswerSink
+  // These two give the answer of a record that is kept. See AnswerSink.
+  void answer_as_head(const RecordQueue::Record& record, bool committed);
+  [[nodiscard]] bool answer_as_tail(const RecordQueue::Record& record, MemberId head);
 
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   [[nodiscard]] Mailboxes& mailboxes() { return mailboxes_; }
@@ -49,6 +52,14 @@ class Applier {
   void use_log(ChainLog& log) { log_ = &log; }
   [[nodiscard]] const ChainLog* log() const { return log_; }  // nullptr for none
   [[nodiscard]] ChainLog* writing_log() const { return log_ != nullptr && log_->is_writing() ? log_ : nullptr; }
+  // The database has just applied this record.
+  void log_record(const protocol::RecordHead& head, const RecordBody& body) {
+    if (log_ == nullptr) return;
+    if (log_->is_writing()) log_->applied(head, body);
+    if (log_->holds_records()) holds_.hold_here(head.slot, head.sequence, log_->position_to_sync());
+  }
+  [[nodiscard]] SyncHolds& holds() { return holds_; }
+  [[nodiscard]] const SyncHolds& holds() const { return holds_; }
   // Deletes the keys of a slot that has left this member, or is about to be copied anew. See ChainObserver::dropped().
   void drop(Slot slot, bool outlived);
 
@@ -69,6 +80,7 @@ class Applier {
   Backlog& backlog_;
   AnswerSink* answers_ = nullptr;
   ChainLog* log_ = nullptr;
+  SyncHolds holds_;
   Status broken_;
   size_t pending_bytes_ = 0;
   boost::unordered_flat_map<const OfferedMemory*, size_t> shares_;  // how many kept records have their ops there

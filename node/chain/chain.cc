@@ -1,6 +1,7 @@
 #include "node/chain/chain.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "base/text.h"
@@ -95,7 +96,9 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
     if (record.joined != nullptr) body.earlier.push_back({protocol::kJoinedAnswers, *record.joined});
     if (!body.earlier.empty() || body.reply.size() > kCopiedReplyBytesMax) fit_replies(record, body);
   }
-  if (ChainLog* const log = applier_.writing_log()) log->applied(head, body);
+  applier_.log_record(head, body);
+  const bool is_held = holds().any(record.slot);
+  if (is_held) head.kind = protocol::RecordKind::unsynced;
   if (record.messages != nullptr) [[unlikely]]
     add_messages(body, *record.messages);
   std::string_view end = record.value;
@@ -115,6 +118,10 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
     remember_answer();
     return head.sequence;
   }
+  if (is_held) [[unlikely]] {
+    scratch_.clear();
+    applier_.keep(state, head, write_front(scratch_, record.key_hashes, body, end)).came_at = record.came_at;
+  }
   if (copies_.copies(record.slot) || backlog_.records(record.slot)) {
     scratch_.clear();
     write_body(scratch_, record.key_hashes, body);
@@ -125,7 +132,7 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
     body.key_hashes = scratch_;
   }
   remember_answer();
-  commit_as_tail(state, head, body, kNoBatch);
+  is_held ? send_to_learners(state, head, body) : commit_as_tail(state, head, body, kNoBatch);
   return head.sequence;
 }
 
@@ -172,6 +179,7 @@ bool Chains::handles(protocol::FrameType type) {
     case protocol::FrameType::records:
     case protocol::FrameType::ack:
     case protocol::FrameType::ack_wanted:
+    case protocol::FrameType::synced:
     case protocol::FrameType::gap:
     case protocol::FrameType::learn:
     case protocol::FrameType::copy_part:
@@ -191,6 +199,8 @@ Status Chains::on_frame(MemberId from, protocol::FrameType type, std::string_vie
       return on_ack(from, payload);
     case protocol::FrameType::ack_wanted:
       return on_ack_wanted(from, payload);
+    case protocol::FrameType::synced:
+      return on_synced(from, payload);
     case protocol::FrameType::gap:
       return on_gap(from, payload);
     case protocol::FrameType::learn:
@@ -291,6 +301,8 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
   if (!applier_.apply(state, head, body)) return;
   state.gap_requested = false;
   const BatchId batch = acknowledgements_.add_to_batch(head.slot);
+  if (head.kind == protocol::RecordKind::unsynced || holds().any(head.slot)) [[unlikely]]
+    return on_held_record(state, head, body, batch);
   if (state.successor == kNoMember) return commit_as_tail(state, head, body, batch);
   RecordQueue::Record& kept = applier_.keep(state, head, BodyParts::of(body));
   kept.batch = batch;
@@ -308,7 +320,7 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
   membership_.repeat_statements();
 }
 
-// Every record that the source sends is committed, since the source is the tail.
+// The source is the tail, so all members have the record. A learner answers nobody, and need not wait for disks.
 [[gnu::noinline]] void Chains::on_record_as_learner(MemberId from, const protocol::RecordHead& head,
                                                     const RecordBody& body) {
   SlotState& state = slots_[head.slot];
@@ -324,13 +336,17 @@ void Chains::on_record(MemberId from, const protocol::RecordHead& head, const Re
   acknowledgements_.add(head.slot, now_);
 }
 
-// All members have the record that this member has applied last. The tail keeps nothing of it, but sends it to the
-// slot's learners.
+// A copy has to follow the database, so it cannot wait for the commit [copy-stream].
+void Chains::send_to_learners(const SlotState& state, const protocol::RecordHead& head, const RecordBody& body) {
+  if (!copies_.copies(head.slot)) return;
+  copies_.applied(head, body,
+                  [&](MemberId learner) { out_.add_record(learner, state.position, head, BodyParts::of(body)); });
+}
+
+// All members have the record that this member has applied last, and no disk holds it back. The tail keeps nothing of
+// it.
 void Chains::commit_as_tail(SlotState& state, const protocol::RecordHead& head, const RecordBody& body, BatchId batch) {
-  if (copies_.copies(head.slot)) {
-    copies_.applied(head, body,
-                    [&](MemberId learner) { out_.add_record(learner, state.position, head, BodyParts::of(body)); });
-  }
+  send_to_learners(state, head, body);
   state.committed = state.applied;
   if (quiet_times_.is_in_use()) quiet_times_.note_commit(body.key_hashes);
   if (state.predecessor != kNoMember) {
@@ -348,17 +364,85 @@ Status Chains::on_gap(MemberId from, std::string_view payload) {
   if (!gap || gap->slot >= kSlotCount) return Status(ErrorCode::corrupt, "malformed gap");
   const SlotState& state = slots_[gap->slot];
   const bool valid = state.active() && gap->epoch == state.epoch && from != kNoMember && from == state.successor;
-  if (valid) send_again(from, state, gap->expected);
+  if (valid) send_again(gap->slot, gap->expected);
   return Status();
 }
 
-void Chains::send_again(MemberId to, const SlotState& state, Sequence from) {
+// The successor may also have missed that earlier records are synced.
+void Chains::send_again(Slot slot, Sequence from) {
+  const SlotState& state = slots_[slot];
+  const Sequence free = holds().free_through(slot, state.applied);
   for (const auto* record = state.pending.first(); record != nullptr; record = record->next) {
     if (record->head.sequence < from) continue;
     protocol::RecordHead head = record->head;
     head.epoch = state.epoch;
-    out_.add_record(to, state.position, head, record->body());
+    if (head.sequence > free) head.kind = protocol::RecordKind::unsynced;
+    out_.add_record(state.successor, state.position, head, record->body());
   }
+  if (holds().is_in_use() && !state.pending.empty()) freed_.push_back(slot);
+}
+
+// ---- records that wait for disks [sync-in-parallel, synced-follows] -------------------------------------------------
+
+// The tail keeps such a record as the other members do. A Synced on a newer link may have freed it already.
+[[gnu::noinline]] void Chains::on_held_record(SlotState& state, protocol::RecordHead head, const RecordBody& body,
+                                              BatchId batch) {
+  if (head.kind == protocol::RecordKind::unsynced) applier_.holds().hold_for_predecessor(head.slot, head.sequence);
+  head.kind = protocol::RecordKind::unsynced;
+  RecordQueue::Record& kept = applier_.keep(state, head, BodyParts::of(body));
+  kept.batch = batch;
+  if (state.successor == kNoMember) {
+    send_to_learners(state, head, body);
+  } else {
+    out_.add_record(state.successor, state.position, head, kept.body());
+  }
+  if (!holds().any(head.slot)) follow_holds(head.slot);
+}
+
+void Chains::note_synced(uint64_t position) {
+  const std::vector<Slot>& released = applier_.holds().release_here(position, *applier_.log());
+  for (const Slot slot : released) follow_holds(slot);
+  if (!released.empty()) applier_.answers().end_answers();
+}
+
+Status Chains::on_synced(MemberId from, std::string_view payload) {
+  const auto synced = decode<protocol::Synced>(payload);
+  if (!synced || std::ranges::any_of(synced->items, [](const auto& item) { return item.slot >= kSlotCount; }))
+    return Status(ErrorCode::corrupt, "malformed synced frame");
+  for (const protocol::RecordsThrough& item : synced->items) {
+    const SlotState& state = slots_[item.slot];
+    if (!state.active() || item.epoch != state.epoch || from == kNoMember || from != state.predecessor) continue;
+    applier_.holds().release_for_predecessor(item.slot, item.sequence);
+    follow_holds(item.slot);
+  }
+  applier_.answers().end_answers();
+  return Status();
+}
+
+// Some records of the slot may wait for no disk any more.
+void Chains::follow_holds(Slot slot) {
+  SlotState& state = slots_[slot];
+  if (state.promised > state.epoch) return membership_.repeat_statements();  // [stated-is-synced]
+  const Sequence free = holds().free_through(slot, state.applied);
+  if (!state.active() || !applier_.holds().take_rise(slot, free)) return;
+  if (state.successor != kNoMember) return freed_.push_back(slot);
+  for (auto* record = state.pending.first(); record != nullptr && record->head.sequence <= free;
+       record = record->next) {
+    if (record->head.request != 0)
+      record->owed = state.predecessor == kNoMember || !applier_.answer_as_tail(*record, state.head);
+  }
+  commit_to(slot, free, now_, {});
+}
+
+[[gnu::noinline]] void Chains::send_synced() {
+  std::map<MemberId, protocol::Synced> frames;
+  for (const Slot slot : freed_) {
+    const SlotState& state = slots_[slot];
+    if (state.active() && state.successor != kNoMember)
+      frames[state.successor].items.push_back({slot, state.epoch, holds().free_through(slot, state.applied)});
+  }
+  freed_.clear();
+  for (const auto& [to, synced] : frames) out_.add(to, ChainMessage::Way::dialled, protocol::FrameType::synced, synced);
 }
 
 // ---- acknowledgements -----------------------------------------------------------------------------------------------
@@ -419,7 +503,7 @@ void Chains::settle_write(Slot slot, const RecordQueue::Record& record, bool owe
 Status Chains::on_ack_wanted(MemberId from, std::string_view payload) {
   const auto wanted = decode<protocol::AckWanted>(payload);
   if (!wanted) return Status(ErrorCode::corrupt, "malformed request for acks");
-  for (const protocol::AckWantedItem& item : wanted->items) {
+  for (const protocol::RecordsThrough& item : wanted->items) {
     if (item.slot >= kSlotCount) return Status(ErrorCode::corrupt, "ack requested for a slot that does not exist");
     const SlotState& state = slots_[item.slot];
     if (!state.active() || item.epoch != state.epoch || from == kNoMember || from != state.predecessor) continue;
@@ -444,7 +528,7 @@ void Chains::link_up(MemberId member) {
       if (!state.active() || state.successor != member) continue;
       // What the tail could not answer may have been said on the link that broke.
       for (auto* record = state.pending.first(); record != nullptr; record = record->next) record->owed = true;
-      send_again(member, state, 0);
+      send_again(static_cast<Slot>(slot), 0);
     }
   }
   membership_.levelling().link_up(member, out_);
@@ -479,6 +563,7 @@ std::vector<ChainMessage> Chains::take_messages() {
   // The end of a copy comes before the records that follow it.
   std::vector<ChainMessage> messages = copies_.take_messages();
   out_.flush_records();
+  if (!freed_.empty()) send_synced();
   learner_.send(out_);
   if (acknowledgements_.has_messages()) acknowledgements_.send(out_);
   if (messages.empty()) return out_.take();

@@ -1,9 +1,10 @@
 // Chain replication at one node (docs/design/chains.md; van Renesse and Schneider, OSDI 2004).
 //
 // Each slot is stored by a chain of nodes. The head turns each write into a record, and every member applies the record
-// and passes it on [one-record]. The record is committed when the tail has applied it. Acknowledgements travel back up
-// the chain, and release the replies that wait for the record [reply-waits]. A member serves only while it has a lease,
-// which the caller checks [lease-check]. Membership applies changes of the cluster map.
+// and passes it on [one-record]. The record is committed when the tail has applied it, and no member's disk holds it
+// back [sync-in-parallel]. Acknowledgements travel back up the chain, and release the replies that wait for the record
+// [reply-waits]. A member serves only while it has a lease, which the caller checks [lease-check]. Membership applies
+// changes of the cluster map.
 //
 // The tail replies to a router's write directly [tail-answers]. The head keeps each record until it is acknowledged, so
 // that it can reply itself if the tail may not have [head-owes].
@@ -90,7 +91,7 @@ class Chains {
   [[nodiscard]] Millis last_execution(Slot slot) const { return slots_[slot].last_time; }  // of one that left a record
 
   // Makes one command's ops the slot's next record [one-record]. The database has applied them already. A chain of one
-  // member has committed it when this returns. REQUIRES: heads(slot, 0).
+  // member has committed it when this returns, unless its log holds records. REQUIRES: heads(slot, 0).
   Sequence append(const LocalRecord& record);
 
   // ---- at every member ----------------------------------------------------------------------------------------------
@@ -125,6 +126,11 @@ class Chains {
   [[nodiscard]] Status on_frame(MemberId from, protocol::FrameType type, std::string_view payload);
   [[nodiscard]] static bool handles(protocol::FrameType type);
 
+  // The records that the log has held back up to this position need not wait for it any more. Call it in each turn
+  // while the log holds records, because some of them may lack a disk no longer.
+  void note_synced(uint64_t position);
+  [[nodiscard]] const SyncHolds& holds() const { return applier_.holds(); }
+
   // The link that this member dials to `member` is up. Sends all records that `member` may have missed, and forgets
   // what it said on the link before.
   void link_up(MemberId member);
@@ -136,7 +142,7 @@ class Chains {
   // The messages of this turn, batched by neighbour.
   [[nodiscard]] std::vector<ChainMessage> take_messages();
   // Whether records or acknowledgements are ready. Copies and requests for them do not count.
-  [[nodiscard]] bool has_messages() const { return out_.any() || acknowledgements_.has_messages(); }
+  [[nodiscard]] bool has_messages() const { return out_.any() || !freed_.empty() || acknowledgements_.has_messages(); }
   // When take_messages() will have an acknowledgement that waits now; kNever for none.
   [[nodiscard]] Micros next_message_at() const { return acknowledgements_.due(); }
 
@@ -189,6 +195,7 @@ class Chains {
   [[nodiscard]] Status on_records(MemberId from, std::string_view payload);
   [[nodiscard]] Status on_ack(MemberId from, std::string_view payload);
   [[nodiscard]] Status on_ack_wanted(MemberId from, std::string_view payload);
+  [[nodiscard]] Status on_synced(MemberId from, std::string_view payload);
   [[nodiscard]] Status on_gap(MemberId from, std::string_view payload);
   [[nodiscard]] Status on_learn(MemberId from, std::string_view payload);
   [[nodiscard]] bool take_records(MemberId from, ByteReader& reader, size_t records);  // false if they are malformed
@@ -198,10 +205,14 @@ class Chains {
   void on_record_as_learner(MemberId from, const protocol::RecordHead& head, const RecordBody& body);
   void on_levelling(const protocol::RecordHead& head, const RecordBody& body);
   void commit_as_tail(SlotState& state, const protocol::RecordHead& head, const RecordBody& body, BatchId batch);
+  void send_to_learners(const SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
+  void on_held_record(SlotState& state, protocol::RecordHead head, const RecordBody& body, BatchId batch);
+  void follow_holds(Slot slot);
+  void send_synced();
   void on_batch_ack(MemberId from, const protocol::BatchAck& ack);
   void commit_to(Slot slot, Sequence sequence, Micros committed_at, std::span<const Sequence> unanswered);
   void settle_write(Slot slot, const RecordQueue::Record& record, bool owed, Micros committed_at);
-  void send_again(MemberId to, const SlotState& state, Sequence from);
+  void send_again(Slot slot, Sequence from);
 
   ChainObserver& observer_;
   std::vector<SlotState> slots_;
@@ -212,6 +223,7 @@ class Chains {
   CopySource copies_{observer_, backlog_, applier_.mailboxes()};
   Learner learner_{slots_, senders_, applier_};
   Outgoing out_;
+  std::vector<Slot> freed_;  // the successors have to hear how far no disk holds these slots back
   QuietTimes quiet_times_;
   Membership membership_{observer_, slots_, senders_, applier_, acknowledgements_, copies_, learner_, out_};
   struct ReadRecord {

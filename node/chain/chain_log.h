@@ -23,11 +23,22 @@ class ChainLog {
   // slot, or begins it empty.
   [[nodiscard]] virtual bool may_join(Slot slot, bool is_served) const = 0;
 
+  // Whether records are held back until the owner calls Chains::note_synced() [sync-in-parallel].
+  [[nodiscard]] bool holds_records() const { return holds_records_; }
+  // The position that this call has to name for the record that was applied last. It never falls while records are
+  // held.
+  [[nodiscard]] virtual uint64_t position_to_sync() const = 0;
+  // Whether records of the slot have to be on a disk, and the logs of all who would commit them are behind
+  // [last-disk-stays].
+  [[nodiscard]] virtual bool lacks_disk(Slot slot) const = 0;
+
  protected:
   void set_writing(bool is_writing) { is_writing_ = is_writing; }
+  void set_holding(bool holds_records) { holds_records_ = holds_records; }
 
  private:
   bool is_writing_ = false;
+  bool holds_records_ = false;
 };
 
 }  // namespace chainring::node

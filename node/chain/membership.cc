@@ -136,6 +136,7 @@ void Membership::activate(Slot slot, const protocol::TableRange& range, MemberId
   if (!was_head) state.heads_since = range.epoch;
   state.gap_requested = false;
   state.ack_wanted = 0;
+  applier_.holds().forget_predecessor(slot);
   // All members of the new chain were brought to the same number before the activation was committed.
   if (was_head) answer_pending(slot, true);
   applier_.forget_pending(state);
@@ -197,8 +198,11 @@ void Membership::add_statement(Slot slot, std::vector<protocol::Stopped>& statem
   if (state.promised == state.epoch) return;
   if (state.learning && !state.learning->copied) return;  // no number describes an incomplete copy
   const bool is_copy = state.learning && state.learning->source != kNoMember;
-  const ChainLog* const log = state.member ? nullptr : applier_.log();
-  if (log != nullptr && !log->may_join(slot, is_copy)) return;  // [logged-before-joining]
+  const ChainLog* const log = applier_.log();
+  if (log != nullptr && !state.member && !log->may_join(slot, is_copy)) return;  // [logged-before-joining]
+  // The activation commits all that is applied [stated-is-synced].
+  if (applier_.holds().any_here(slot)) return;
+  if (log != nullptr && state.applied > state.committed && log->lacks_disk(slot)) return;  // [last-disk-stays]
   auto at = std::find_if(statements.begin(), statements.end(),
                          [&](const protocol::Stopped& s) { return s.epoch == state.promised; });
   if (at == statements.end()) {

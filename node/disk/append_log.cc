@@ -1,6 +1,7 @@
 #include "node/disk/append_log.h"
 
 #include "base/text.h"
+#include "node/disk/spare_copies.h"
 
 namespace chainring::node {
 namespace {
@@ -18,17 +19,10 @@ constexpr size_t kCopiedBytesAtStart = size_t{512} << 10;
 constexpr size_t kCopiedBytesOfLearner = size_t{32} << 10;  // about what arrives in one turn
 // Parts of the limit on waiting bytes. Frequent syncs make these bytes show how slow the disk really is.
 constexpr uint64_t kSyncParts = 16, kCopyParts = 8, kBrakeParts = 4;
+// While clients wait for each sync, copies must not make it long. Chains wait for first copies, but nobody for a pass.
+constexpr uint64_t kAwaitedFirstCopiesBytesMax = uint64_t{1} << 20, kAwaitedPassBytesMax = uint64_t{64} << 10;
 
 }  // namespace
-
-bool all_chains_have_logs(const ring::Table& table) {
-  const auto has_log = [&](MemberId id) {
-    return table.member(id)->state == protocol::MemberState::up &&
-           log_status_of(table.message().logs, id).state == LogState::counts;
-  };
-  return std::ranges::all_of(table.message().ranges,
-                             [&](const auto& range) { return std::ranges::any_of(range.chain, has_log); });
-}
 
 AppendLog::AppendLog(const NodeView& view, Store& store, DiskBudget& budget, Log& log,
                      std::shared_ptr<BackgroundDisk> disk)
@@ -68,7 +62,7 @@ bool AppendLog::may_join(Slot slot, bool is_served) const {
   if (!has_begun_) return disk_ == nullptr;
   if (!is_noted()) return false;
   const bool catches_up = is_writing() && writer_->synced_marks() != 0 && !is_late();
-  if (report_.state != LogState::counts && !catches_up) return true;
+  if (!log_counts(report_.state) && !catches_up) return true;
   const LogCopier::End* const end = is_writing() ? copier_->first_end(slot) : nullptr;
   if (end == nullptr) return false;
   return (!is_served || is_settled(end->marks)) && end->position <= writer_->synced();
@@ -77,7 +71,30 @@ bool AppendLog::may_join(Slot slot, bool is_served) const {
 // Whether every possible cut lies after what was written when there had been so many marks [one-cut].
 bool AppendLog::is_settled(uint64_t marks) const { return writer_->synced_marks() > marks + protocol::kCutWindow; }
 
-bool AppendLog::is_late() const { return writer_ && view_.now.mono - kSyncPatience >= writer_->syncing_since(); }
+bool AppendLog::lacks_disk(Slot slot) const {
+  const protocol::TableRange& range = view_.table.range(slot);
+  if (range.next_epoch == 0 && !view_.table.lacks_log(slot)) return false;
+  const auto is_behind = [&](MemberId id) {
+    return log_status_of(view_.table.message().logs, id).state == LogState::behind;
+  };
+  return should_be_complete() && std::ranges::all_of(range.next_epoch == 0 ? range.chain : range.next_chain, is_behind);
+}
+
+// The previous release knows no held records [new-behaviour-waits].
+bool AppendLog::should_be_complete() const {
+  return view_.settings.text(Setting::appendfsync) == "always" && view_.version.current() >= kGrowthVersion;
+}
+
+// [slow-disk-leaves] A slow disk is better than none, and it delays nobody while the node has no slots.
+Micros AppendLog::sync_patience() const {
+  const bool has_been_complete = complete_in_change_ != 0 && should_be_complete();
+  if (!has_been_complete || !serves_slots_ || view_.table.any_slot_lacks_log()) return kSyncPatience;
+  return std::min(view_.lease.length(), kSyncPatience);
+}
+
+bool AppendLog::is_late() const {
+  return writer_ && writer_->syncing_since() != kNever && view_.now.mono - writer_->syncing_since() >= sync_patience();
+}
 
 // ---- events
 
@@ -127,6 +144,17 @@ void AppendLog::follow_slots() {
       }
     }
   }
+}
+
+void AppendLog::release_records() {
+  if (writer_) writer_->collect(view_.now.mono);
+  if (holds_records()) store_.chains().note_synced(awaits_syncs() ? writer_->synced() : UINT64_MAX);
+  hold_records(awaits_syncs() || (view_.table.any_slot_lacks_log() && should_be_complete()));
+}
+
+void AppendLog::hold_records(bool holds) {
+  set_holding(holds);
+  if (writer_) writer_->set_awaited(holds);
 }
 
 LogEnd AppendLog::last_records(Millis period) {
@@ -188,6 +216,7 @@ void AppendLog::advance() {
         {writer_->bytes_in_files(), copier_ ? copier_->base_bytes() : 0, recorded_bytes_, writer_->bytes_in_removal()});
   }
   if (has_begun_ && !is_closed_) check_state();
+  report_.is_only_slow = report_.state == LogState::behind && is_writing() && should_be_complete();
   if (is_writing()) {
     check_pass();
     write_out();
@@ -195,10 +224,11 @@ void AppendLog::advance() {
   update_brakes();
 }
 
-// Until the coordinators know better, the log is taken for complete, so it must not fall further behind.
+// Until the coordinators know better, the log is taken to count, so it must not fall further behind.
 void AppendLog::update_brakes() {
   const bool is_short = is_writing() && writer_->unsynced_bytes() > waiting_max() / kBrakeParts;
-  brakes_ = noted_.state == LogState::counts && (is_short || report_.state == LogState::behind);
+  const bool falls_behind = noted_.state == LogState::counts && report_.state == LogState::behind;
+  brakes_ = falls_behind || (is_short && log_counts(noted_.state));
   store_.memory.set_waits_for_disk(brakes_);
   store_.prepared.set_waits_for_disk(brakes_);
 }
@@ -209,8 +239,9 @@ void AppendLog::begin() {
   has_begun_ = true;
   if (disk_ != nullptr) store_.chains().membership().repeat_statements();
   if (!is_wanted() || disk_ == nullptr) return;
-  change_to(LogState::counts);
+  change_to(should_be_complete() ? LogState::complete : LogState::counts);
   open();
+  hold_records(awaits_syncs());
 }
 
 void AppendLog::check_state() {
@@ -230,15 +261,36 @@ void AppendLog::check_state() {
   const bool may_open = is_noted() && view_.now.mono >= waits_until_ && (!writer_ || writer_->is_idle());
   if (!is_writing() && may_open && !holds_seal_) open();
   if (is_late()) {
+    late_at_ = view_.now.mono;
+    completes_at_ = 0;
     if (report_.state != LogState::behind)
-      change_to(LogState::behind, concat("a sync has taken more than ", kSyncPatience / kMicrosPerSecond, " s"));
-  } else if (report_.state != LogState::counts && is_writing() && writer_->synced_marks() == marks_) {
-    if (std::exchange(checked_marks_, marks_) != marks_ && is_complete()) change_to(LogState::counts);
+      change_to(LogState::behind, concat("a sync has taken more than ", sync_patience() / kMicrosPerMilli, " ms"));
+  } else if (is_writing()) {
+    begin_to_count();
   }
 }
 
+// A log becomes complete without counting first, because that would end the wait of records that lack a disk.
+void AppendLog::begin_to_count() {
+  const LogState wanted = should_be_complete() ? LogState::complete : LogState::counts;
+  if (wanted == LogState::counts && std::exchange(completes_at_, 0) != 0) checked_marks_ = 0;
+  if (report_.state == wanted) return;
+  if (!log_counts(report_.state) && completes_at_ == 0) {
+    // A disk that stays slow must not cause one pause after the other.
+    const bool may_be_slow = view_.now.mono < late_at_ + kRetryAfter && sync_patience() < kSyncPatience;
+    if (may_be_slow || writer_->synced_marks() != marks_) return;
+    if (std::exchange(checked_marks_, marks_) == marks_ || !has_settled_slots()) return;
+  }
+  if (wanted == LogState::complete && completes_at_ == 0) {
+    completes_at_ = writer_->position();
+    hold_records(true);
+    sync();
+  }
+  if (writer_->synced() >= completes_at_) change_to(wanted);
+}
+
 // Whether the log has all slots of this node's chains, at every cut that a start may choose.
-bool AppendLog::is_complete() const {
+bool AppendLog::has_settled_slots() const {
   for (const protocol::TableRange& range : view_.table.message().ranges) {
     if (!ring::names(range, view_.self)) continue;
     for (uint32_t slot = range.first; slot <= range.last; ++slot) {
@@ -254,14 +306,18 @@ void AppendLog::change_to(LogState state, std::string trouble) {
   if (state == LogState::behind && (before != state || trouble != report_.trouble))
     log_.warning(concat("the append-only log is behind, so it does not count after a crash: ", trouble));
   report_.trouble = std::move(trouble);
+  completes_at_ = 0;
   if (before == state) return;
   ++report_.change;
-  report_.has_outdated = before == LogState::counts && state == LogState::behind && serves_slots_;
+  if (state == LogState::complete) complete_in_change_ = report_.change;
+  report_.has_outdated = log_counts(before) && state == LogState::behind && serves_slots_;
   report_due_ = true;
   if (state == LogState::behind) ++counted_.times_behind;
   if (state == LogState::off) log_.info("the append-only log is switched off, and its files are removed");
   if (state == LogState::starting) log_.info("the append-only log is switched on; it counts when it has all slots");
-  if (state == LogState::counts && before != LogState::off) log_.info("the append-only log is complete, and counts");
+  if (log_counts(state) && !log_counts(before) && before != LogState::off)
+    log_.info("the append-only log is complete, and counts");
+  if (state == LogState::complete) log_.info("appendfsync is always, so writes wait for the disk of this node");
 }
 
 // ---- writing
@@ -276,6 +332,7 @@ void AppendLog::open() {
   if (!writer_)
     writer_.emplace(*disk_, LogFileName{view_.identity.id, view_.identity.cluster_id, view_.identity.incarnation});
   writer_->set_reserve(budget_.reserve());
+  writer_->set_awaited(holds_records() || awaits_syncs());
   forget_ancestors();
   writer_->open(store_.memory.plain_bytes(), view_.now.mono);
   set_writing(true);
@@ -298,7 +355,7 @@ void AppendLog::stop_writing() {
 // The files of a failed attempt to catch up are of no use. The earlier ones may be the last copy on any disk, so they
 // make room only when other logs count for all slots, or when they are themselves what has filled the disks.
 void AppendLog::give_up(std::string why) {
-  const bool was_retry = pass_ && pass_->follows_gap && noted_.state != LogState::counts && !holds_seal_;
+  const bool was_retry = pass_ && pass_->follows_gap && !log_counts(noted_.state) && !holds_seal_;
   const uint64_t first_file = was_retry ? pass_->first_file : 0;
   const bool may_have_slots = writer_->synced() != 0 && copier_->has_ended_a_copy();
   stop_writing();
@@ -350,7 +407,10 @@ void AppendLog::write_out() {
   }
   if (writer_->unsynced_bytes() < waiting_max() / kBrakeParts) longest_record_bytes_ = 0;
   if (writer_->file_bytes() >= kLogFileBytes) begin_file();
-  const bool is_awaited = awaited_ != 0 && writer_->syncing_since() == kNever;
+  // This is the group commit: the next sync takes all that has come during the last one [sync-in-parallel].
+  const bool holds_back = holds_records() && (store_.chains().holds().awaited() > writer_->synced() ||
+                                              writer_->bytes_since_sync() >= unsynced_copies_max() / 2);
+  const bool is_awaited = (awaited_ != 0 || holds_back) && writer_->syncing_since() == kNever;
   if (is_awaited || writer_->bytes_since_sync() >= waiting_max() / kSyncParts) sync();
   if (view_.now.mono >= flush_at_ || writer_->unflushed_bytes() >= kBatchBytes) writer_->flush(time_);
   flush_at_ = writer_->unflushed_bytes() == 0 ? kNever : std::min(flush_at_, view_.now.mono + kFlushWithin);
@@ -358,7 +418,13 @@ void AppendLog::write_out() {
 
 // ---- copies
 
-bool AppendLog::has_room_for_copies() const { return writer_->unsynced_bytes() < waiting_max() / kCopyParts; }
+uint64_t AppendLog::unsynced_copies_max() const {
+  if (!holds_records() || !serves_slots_) return waiting_max() / kCopyParts;
+  return std::min(waiting_max() / kCopyParts,
+                  copier_->lacks_slots() ? kAwaitedFirstCopiesBytesMax : kAwaitedPassBytesMax);
+}
+
+bool AppendLog::has_room_for_copies() const { return writer_->unsynced_bytes() < unsynced_copies_max(); }
 
 // What is owed for records is copied even when the disk is the limit, so that a pass ends under any load.
 void AppendLog::copy_some() {
@@ -419,7 +485,18 @@ Micros AppendLog::next_tick() const {
   const bool polls = is_closing() || brakes_ || awaited_ != 0 || writer_->is_removing();
   Micros next = std::min(flush_at_, polls ? now + BackgroundDisk::kPollInterval : kNever);
   if (is_writing() && copier_->has_work()) next = std::min(next, std::max(now, copy_at_));
+  if (const uint64_t awaited = store_.chains().holds().awaited(); awaited != 0) {
+    if (awaited <= writer_->synced() || !awaits_syncs()) return now;
+    const Micros since = writer_->syncing_since();
+    if (since != kNever && since + sync_patience() > now) next = std::min(next, since + sync_patience());
+  }
   return needs_marks() ? std::min(next, view_.cut.rises_at()) : next;
+}
+
+// A disk that hangs has to show before its sync ends.
+Micros AppendLog::sync_time() const {
+  if (noted_.state != LogState::complete) return report_.state == LogState::counts ? figures().last_sync_took : 0;
+  return std::max(writer_->usual_sync_takes(), is_late() ? view_.now.mono - writer_->syncing_since() : 0);
 }
 
 AppendLog::Figures AppendLog::figures() const {

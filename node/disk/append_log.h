@@ -1,5 +1,5 @@
 // The append-only log of this process (docs/design/persistence.md). It decides when the log is written, synced,
-// rewritten and given up, and in which state the coordinators are to note it.
+// rewritten and given up, whether commits wait for it, and in which state the coordinators are to note it.
 //
 // Thread-safety: none; one owner. The arguments of the constructor outlive it. Memory: what waits for the disk, which
 // is kWaitingBytesMax and one record at most.
@@ -12,9 +12,6 @@
 #include "node/store/store.h"
 
 namespace chainring::node {
-
-// Whether each chain has a running member whose append-only log counts.
-[[nodiscard]] bool all_chains_have_logs(const ring::Table& table);
 
 class AppendLog final : private ChainLog {
  public:
@@ -51,6 +48,12 @@ class AppendLog final : private ChainLog {
   void work() {
     if (!has_begun_ || report_.change != 0 || is_wanted()) advance();
   }
+  // Lets the chains go on with the records that need not wait for this log any more. Call it when the view has a new
+  // cluster map, and at the beginning of each turn while it holds records [sync-in-parallel].
+  void release_records();
+  using ChainLog::holds_records;
+  // Whether that call is due at once. The disk's thread only ends the wait of the event loop, which then asks.
+  [[nodiscard]] bool has_disk_news() const { return holds_records() && writer_ && writer_->has_ended_sync(); }
   [[nodiscard]] Micros next_tick() const;
 
   [[nodiscard]] bool has_begun() const { return has_begun_; }  // it knows whether it is switched on
@@ -98,11 +101,12 @@ class AppendLog final : private ChainLog {
   // Whether report() has a new state, so that a heartbeat should be sent at once.
   [[nodiscard]] bool take_report_due() { return std::exchange(report_due_, false); }
   [[nodiscard]] Figures figures() const;
+  [[nodiscard]] Micros sync_time() const;  // for the status; 0 unless the log counts
   // Counts the rises of the cut number, from 1, even while the log is off.
   [[nodiscard]] uint64_t marks() const { return marks_; }
   // How many of them are on the disk. If the log does not count, no start depends on that, so it is all of them.
   [[nodiscard]] uint64_t synced_marks() const {
-    return writer_ && report_.state == protocol::LogState::counts ? writer_->synced_marks() : marks_;
+    return writer_ && log_counts(report_.state) ? writer_->synced_marks() : marks_;
   }
 
   // For simulations, whose values are small.
@@ -121,20 +125,31 @@ class AppendLog final : private ChainLog {
   void arrived(Slot slot) override;
   void dropped(Slot slot) override { copier_->remove(slot); }
   [[nodiscard]] bool may_join(Slot slot, bool is_served) const override;
+  [[nodiscard]] uint64_t position_to_sync() const override { return is_writing() ? writer_->position() : UINT64_MAX; }
+  [[nodiscard]] bool lacks_disk(Slot slot) const override;
 
   [[nodiscard]] bool is_wanted() const {
     return !is_closed_ && (holds_seal_ || view_.settings.flag(Setting::appendonly));
   }
   [[nodiscard]] bool is_noted() const { return noted_.change == report_.change; }
   [[nodiscard]] bool is_settled(uint64_t marks) const;
+  [[nodiscard]] bool should_be_complete() const;
+  // From before it reports a complete log until the cluster map shows a later state [always-agreed].
+  [[nodiscard]] bool awaits_syncs() const {
+    return completes_at_ != 0 || (complete_in_change_ != 0 && noted_.change <= complete_in_change_);
+  }
+  [[nodiscard]] Micros sync_patience() const;
   [[nodiscard]] bool is_late() const;
+  [[nodiscard]] uint64_t unsynced_copies_max() const;
   [[nodiscard]] uint64_t waiting_max() const;
   [[nodiscard]] bool has_room_for_copies() const;
-  [[nodiscard]] bool is_complete() const;
+  [[nodiscard]] bool has_settled_slots() const;
 
   void advance();
   void begin();
   void check_state();
+  void begin_to_count();
+  void hold_records(bool holds);
   void update_brakes();
   void change_to(protocol::LogState state, std::string trouble = {});
   void open();
@@ -172,12 +187,15 @@ class AppendLog final : private ChainLog {
   bool serves_slots_ = false;
   bool is_joining_ = false;  // a barrier waits for slots that were loaded, or that begin empty
   bool is_learning_ = false;
-  Micros waits_until_ = 0;  // for the next open(), or for the disk after close()
+  Micros waits_until_ = 0;           // for the next open(), or for the disk after close()
+  LogPosition completes_at_ = 0;     // the log is complete when this is synced; 0: it is not about to be
+  uint32_t complete_in_change_ = 0;  // the last report that has said `complete`
+  Micros late_at_ = -kNever;         // when a sync was last overdue
 
   LogMark mark_;
   protocol::Cut earlier_mark_ = 0;  // the number of the one before
   uint64_t marks_ = 1;              // counts them
-  uint64_t checked_marks_ = 0;      // that were synced when is_complete() was last asked
+  uint64_t checked_marks_ = 0;      // that were synced when has_settled_slots() was last asked
   bool has_unmarked_records_ = false;
   Millis time_ = 0;    // of keys, as long as the node has had a lease; its slots may have gone on without it since
   std::string rules_;  // encoded

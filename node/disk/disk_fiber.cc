@@ -57,9 +57,9 @@ void DiskFiber::await(const std::function<bool()>& done) {
   fiber_->wait_until(done);
 }
 
-Status DiskFiber::run(std::function<Status(Disk&)> job) {
+Status DiskFiber::run(std::function<Status(Disk&)> job, BackgroundDisk::Kind kind) {
   if (disk_ == nullptr) return {ErrorCode::unavailable, "dir is not writable"};
-  const auto submitted = disk_->submit(std::move(job));
+  const auto submitted = disk_->submit(std::move(job), kind);
   await([&] { return submitted->done.load(); });
   return submitted->status;
 }

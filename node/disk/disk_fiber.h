@@ -52,7 +52,7 @@ class DiskFiber {
 
   [[nodiscard]] PacedFiber& pacer() { return *fiber_; }
   void await(const std::function<bool()>& done);
-  [[nodiscard]] Status run(std::function<Status(Disk&)> job);
+  [[nodiscard]] Status run(std::function<Status(Disk&)> job, BackgroundDisk::Kind kind = BackgroundDisk::Kind::plain);
   [[nodiscard]] Result<std::set<std::string>> list();
   // It reads some megabytes ahead. Lifetime: within the work. REQUIRES: there is a disk.
   [[nodiscard]] FileBytes read(std::string name);

@@ -52,7 +52,7 @@ inline constexpr uint8_t kLogBatchFrame = 1;
 inline constexpr uint8_t kLogHeadFrame = 2;
 inline constexpr uint32_t kFirstLogFormat = 1;
 inline constexpr uint32_t kLogFormat = 2;
-// A file ends at about this size. Removing a larger one would keep the disk's thread from the syncs for too long.
+// A file ends at about this size. Removing a larger one would keep the file system from the syncs for too long.
 inline constexpr uint64_t kLogFileBytes = uint64_t{64} << 20;
 inline constexpr uint64_t kUnstatedMemoryBytes = uint64_t{1} << 20;
 

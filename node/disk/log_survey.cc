@@ -135,10 +135,18 @@ void LogSurvey::close_at_last_seal() {
   highest_cut_ = protocol::kNoCut;
 }
 
-bool LogSurvey::is_complete(Slot slot, uint64_t seal) const {
-  const History& history = slots_[slot];
-  return (report_.is_closed || std::ranges::count(seals_, seal) != 0) && !history.copies.empty() &&
-         history.until == protocol::CopyRun::kToTheEnd && stop_at_.empty();
+LogFindings LogSurvey::findings() const {
+  LogFindings found;
+  found.report = report_;
+  found.seals = seals_;
+  for (const auto& [writer, files] : ancestors_) found.ancestors.insert(writer);
+  if (has_rules_from(protocol::kNoCut, rules_)) found.rules = rules_;
+  for (Slot slot = 0; slot < kSlotCount; ++slot) {
+    const History& history = slots_[slot];
+    found.unbroken[slot] = !history.copies.empty() && history.until == protocol::CopyRun::kToTheEnd && stop_at_.empty();
+    found.continuable[slot] = may_continue(slot);
+  }
+  return found;
 }
 
 void LogSurvey::withdraw(std::span<const Slot> slots, std::string why) {

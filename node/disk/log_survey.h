@@ -6,6 +6,7 @@
 
 #include <deque>
 
+#include "node/disk/log_findings.h"
 #include "node/disk/log_reader.h"
 #include "node/limits/compression_choice.h"
 
@@ -25,17 +26,15 @@ class LogSurvey final : private LogVisitor {
       : LogSurvey(LogInput::of(fiber), std::move(files), std::move(stop_at)) {}
 
   [[nodiscard]] const protocol::DiskCopy& report() const { return report_; }
+  [[nodiscard]] LogFindings findings() const;
   // These slots could not be loaded, so the log is not offered for them any more.
   void withdraw(std::span<const Slot> slots, std::string why);
 
   // For a reader without a cluster map: the log counts as closed if no record follows its last seal.
   void close_at_last_seal();
-  // Whether the log has every record that its writer has applied to the slot, which has this seal [complete-copy].
-  [[nodiscard]] bool is_complete(Slot slot, uint64_t seal) const;
-  static constexpr protocol::Cut kAllRecords = protocol::kNoCut - 1;  // the cut for such slots
   // The cut up to which this log is loaded when that one is asked for.
   [[nodiscard]] protocol::Cut cut_for(protocol::Cut asked) const {
-    return asked == kAllRecords ? asked : std::min(asked, highest_cut_);
+    return asked == protocol::kAllRecords ? asked : std::min(asked, highest_cut_);
   }
   // Returns nothing when the log lacks the slot.
   [[nodiscard]] std::optional<Span> span_of(Slot slot, protocol::Cut cut) const;
@@ -47,8 +46,6 @@ class LogSurvey final : private LogVisitor {
   [[nodiscard]] const std::map<Incarnation, std::vector<LogFileName>>& ancestors() const { return ancestors_; }
   [[nodiscard]] uint64_t inherited_bytes() const;  // an estimate of the size of those files
   [[nodiscard]] LoadSize load_size() const;        // of all slots
-  // Whether a new process should load the slot, to catch up from there [own-disk-first].
-  [[nodiscard]] bool may_continue(Slot slot) const;
   // Whether these encoded placement rules were in force from the cut to the end of the log.
   [[nodiscard]] bool has_rules_from(protocol::Cut cut, std::string_view rules) const {
     return rules_ == rules && rules_since_ < position_of(cut);
@@ -78,6 +75,7 @@ class LogSurvey final : private LogVisitor {
   void on_gap(LogPosition position, std::string_view damage) override;
   void end_history(History& history, LogPosition position) const;
   [[nodiscard]] LogPosition position_of(protocol::Cut cut) const;
+  [[nodiscard]] bool may_continue(Slot slot) const;
   void add_ancestor(const LogInheritance& inherited);
   void list_marks();
   void list_slots();

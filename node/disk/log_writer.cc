@@ -4,6 +4,22 @@
 #include "base/world/log_frame.h"
 
 namespace chainring::node {
+namespace {
+
+// Freeing a whole file can keep the disk from all syncs for 50 ms. The name goes first, so no crash leaves a part of
+// it.
+Status remove_in_steps(Disk& disk, const std::string& name) {
+  constexpr uint64_t kStepBytes = uint64_t{1} << 20;
+  const Result<std::unique_ptr<DiskFile>> file = disk.open(name);
+  Status status = disk.remove(name);
+  if (status.ok()) status = disk.sync_directory();
+  const Result<uint64_t> size = file ? (*file)->size() : file.status();
+  for (uint64_t left = size ? *size : 0; status.ok() && left > kStepBytes; left -= kStepBytes)
+    status = (*file)->truncate(left - kStepBytes);
+  return status;
+}
+
+}  // namespace
 
 // The files since an open(). After a failure nothing more is written, because nobody knows what the file has then.
 struct LogWriter::Stream {
@@ -23,11 +39,12 @@ struct LogWriter::Stream {
   }
 };
 
-LogWriter::Submitted& LogWriter::submit(std::function<Status(Disk&, Stream&)> work) {
-  return jobs_.emplace_back(Submitted{disk_.submit([stream = stream_, step = std::move(work)](Disk& disk) {
+LogWriter::Submitted& LogWriter::submit(std::function<Status(Disk&, Stream&)> work, Kind kind) {
+  auto job = [stream = stream_, step = std::move(work)](Disk& disk) {
     if (stream->status.ok()) stream->status = step(disk, *stream);
     return stream->status;
-  })});
+  };
+  return jobs_.emplace_back(Submitted{disk_.submit(std::move(job), kind)});
 }
 
 void LogWriter::open(uint64_t room, Micros now) {
@@ -61,20 +78,20 @@ void LogWriter::create_file(uint64_t room, Micros now) {
   if (!files_.empty()) files_.back().ended_at = now;
   files_.push_back({name_.number, 0});
   file_begins_at_ = flushed_;
-  Submitted& submitted =
-      submit([head = LogFileHead{kLogFormat, name_, flushed_}, needed = room + reserve_](Disk& disk, Stream& stream) {
-        if (Status fits = check_room(disk, needed); !fits.ok()) return fits;
-        Result<std::unique_ptr<DiskFile>> file = disk.open(head.name.text());
-        if (!file) return file.status();
-        stream.file = *std::move(file);
-        stream.end = {head.name.frame_seed(), 0};
-        stream.synced = 0;
-        std::string frame = std::string(kLogFrameHeaderBytes, '\0') + encode(head);
-        Status status = stream.append(frame, kLogHeadFrame);
-        if (status.ok()) status = stream.sync();
-        return status.ok() ? disk.sync_directory() : status;
-      });
-  submitted.at = now;
+  const auto create = [head = LogFileHead{kLogFormat, name_, flushed_}, needed = room + reserve_](Disk& disk,
+                                                                                                  Stream& stream) {
+    if (Status fits = check_room(disk, needed); !fits.ok()) return fits;
+    Result<std::unique_ptr<DiskFile>> file = disk.open(head.name.text());
+    if (!file) return file.status();
+    stream.file = *std::move(file);
+    stream.end = {head.name.frame_seed(), 0};
+    stream.synced = 0;
+    std::string frame = std::string(kLogFrameHeaderBytes, '\0') + encode(head);
+    Status status = stream.append(frame, kLogHeadFrame);
+    if (status.ok()) status = stream.sync();
+    return status.ok() ? disk.sync_directory() : status;
+  };
+  submit(create, sync_kind_).at = now;
 }
 
 void LogWriter::flush(Millis time) {
@@ -96,7 +113,7 @@ void LogWriter::flush(Millis time) {
 void LogWriter::sync(Millis time, uint64_t marks, Micros now) {
   flush(time);
   if (std::exchange(syncing_, flushed_) == flushed_) return;
-  Submitted& submitted = submit([](Disk&, Stream& stream) { return stream.sync(); });
+  Submitted& submitted = submit([](Disk&, Stream& stream) { return stream.sync(); }, sync_kind_);
   submitted = {submitted.job, now, flushed_, marks};
 }
 
@@ -143,9 +160,10 @@ void LogWriter::remove_files(uint64_t first, uint64_t last) {
   });
 }
 
-// Removing a file takes a while, so only one removal at a time stands in the way of the syncs. A file that cannot be
-// removed is left to the next process.
+// Removing a file takes a while, so the syncs go on beside it. A file that cannot be removed is left to the next
+// process.
 void LogWriter::collect(Micros now) {
+  constexpr Micros kAveragedSyncs = 8;
   for (; !jobs_.empty() && jobs_.front().job->done; jobs_.pop_front()) {
     const Submitted& done = jobs_.front();
     status_ = done.job->status;
@@ -153,6 +171,7 @@ void LogWriter::collect(Micros now) {
     synced_ = done.syncs_to;
     synced_marks_ = done.marks;
     last_sync_took_ = now - done.at;
+    usual_sync_takes_ += (last_sync_took_ - usual_sync_takes_) / (usual_sync_takes_ == 0 ? 1 : kAveragedSyncs);
   }
   if (removal_ && removal_->done) removal_.reset();
   if (!removal_ && to_remove_.empty()) bytes_in_removal_ = 0;
@@ -160,7 +179,14 @@ void LogWriter::collect(Micros now) {
   LogFileName name = name_;
   name.number = to_remove_.front();
   to_remove_.pop_front();
-  removal_ = disk_.submit([text = name.text()](Disk& disk) { return disk.remove(text); });
+  const auto remove = [text = name.text(), is_awaited = sync_kind_ == Kind::awaited](Disk& disk) {
+    return is_awaited ? remove_in_steps(disk, text) : disk.remove(text);
+  };
+  removal_ = disk_.submit(remove, Kind::aside);
+}
+
+bool LogWriter::has_ended_sync() const {
+  return std::ranges::any_of(jobs_, [](const Submitted& one) { return one.at != kNever && one.job->done; });
 }
 
 Micros LogWriter::syncing_since() const {

@@ -19,6 +19,8 @@ class LogWriter {
 
   // A write fails rather than leave less than this free [disk-budget].
   void set_reserve(uint64_t bytes) { reserve_ = bytes; }
+  // Whether the end of a sync wakes the event loop.
+  void set_awaited(bool is_awaited) { sync_kind_ = is_awaited ? Kind::awaited : Kind::plain; }
   // Begins a file after a gap. It fails unless the disk has `room`. REQUIRES: it is not open.
   void open(uint64_t room, Micros now);
   // Drops the items that were not flushed, and writes nothing more.
@@ -37,6 +39,7 @@ class LogWriter {
   [[nodiscard]] InheritedFiles& inherited_files() { return inherited_files_; }
   // Removes the files with these numbers, one at a time. REQUIRES: none of them is being written.
   void remove_files(uint64_t first, uint64_t last);
+  [[nodiscard]] bool has_ended_sync() const;  // that collect() has not seen
   // Looks at what the disk has done. The functions below change only then.
   void collect(Micros now);
 
@@ -48,8 +51,9 @@ class LogWriter {
   [[nodiscard]] uint64_t synced_marks() const { return synced_marks_; }  // 0 before the first sync since open()
   // When the oldest sync that has not ended was asked for; kNever for none.
   [[nodiscard]] Micros syncing_since() const;
-  [[nodiscard]] Micros last_sync_took() const { return last_sync_took_; }  // as seen by collect()
-  [[nodiscard]] const Status& status() const { return status_; }           // the first failure since open()
+  [[nodiscard]] Micros last_sync_took() const { return last_sync_took_; }      // as seen by collect()
+  [[nodiscard]] Micros usual_sync_takes() const { return usual_sync_takes_; }  // a moving average of that
+  [[nodiscard]] const Status& status() const { return status_; }               // the first failure since open()
   [[nodiscard]] bool is_idle() const { return jobs_.empty(); }
   [[nodiscard]] uint64_t bytes_in_removal() const { return bytes_in_removal_; }  // until the last file has gone
   [[nodiscard]] bool is_removing() const { return removal_ != nullptr || !to_remove_.empty(); }
@@ -63,6 +67,7 @@ class LogWriter {
  private:
   static constexpr size_t kBatchHeadBytes = 32;  // the header of the frame, and the time
 
+  using Kind = BackgroundDisk::Kind;
   struct Stream;  // belongs to the jobs
   struct Submitted {
     std::shared_ptr<const BackgroundDisk::Job> job;
@@ -76,13 +81,14 @@ class LogWriter {
     Micros ended_at = kNever;
   };
 
-  Submitted& submit(std::function<Status(Disk&, Stream&)> work);
+  Submitted& submit(std::function<Status(Disk&, Stream&)> work, Kind kind = Kind::plain);
   void create_file(uint64_t room, Micros now);
   void check_file(std::string name, uint64_t offset);
 
   BackgroundDisk& disk_;
   LogFileName name_;
   uint64_t reserve_ = 0;
+  Kind sync_kind_ = Kind::plain;
   std::shared_ptr<Stream> stream_;  // while it is open
   std::string batch_;               // begins with room for kBatchHeadBytes while it is open
   std::deque<Submitted> jobs_;
@@ -95,6 +101,7 @@ class LogWriter {
   LogPosition synced_ = 0;
   uint64_t synced_marks_ = 0;
   Micros last_sync_took_ = 0;
+  Micros usual_sync_takes_ = 0;
 
   std::deque<File> files_;
   InheritedFiles inherited_files_;

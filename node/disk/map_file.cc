@@ -113,6 +113,10 @@ bool MapFile::is_urgent(const StoredMap& stored) const {
   if (stored.table.version == 0) return saves_slots();
   if (stored.table.rules != view_.table.message().rules) return true;
   if (prepared_move(stored.table) != prepared_move(view_.table.message())) return true;
+  const auto is_complete_in = [&](const protocol::TableMessage& table) {
+    return log_status_of(table.logs, view_.self).state == protocol::LogState::complete;
+  };
+  if (is_complete_in(stored.table) != is_complete_in(view_.table.message())) return true;  // for an import
   return (has_keys_ && !stored.has_keys) || stored.user_list.revision < view_.kept_users.revoked_at ||
          (stored.table.version != view_.table.version() && saves_slots());
 }

@@ -32,7 +32,7 @@ struct StoredMap {
   Micros lease_us = 0;
   uint64_t token_generation = 0;
   bool is_refused = false;            // coordinators of the map's generation have lacked it [newer-map-refused]
-  protocol::TableMessage table = {};  // its logged_fields() and seals; only the cluster id if no slots are on disk
+  protocol::TableMessage table = {};  // its logged_fields(), seals and logs; only the cluster id without slots on disk
   protocol::UsersNote users = {};     // [users-recovered]
   protocol::KeptSettings settings = {};
   protocol::KeptScripts scripts = {};
@@ -46,6 +46,7 @@ struct StoredMap {
     if (format > kMapFormatWithoutUsers) a(users);
     if (format > kMapFormatWithoutShared) a(settings, scripts);
     if (wire_version >= kGroupsVersion) a(table.seals, user_list, has_keys);
+    if (wire_version >= kGrowthVersion) a(table.logs);
   }
 };
 

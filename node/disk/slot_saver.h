@@ -45,9 +45,7 @@ class SlotSaver {
 
   [[nodiscard]] bool saves() const { return disk_ != nullptr && is_to_save(); }
   // An estimate of what a save would have to write now.
-  [[nodiscard]] uint64_t bytes_to_save() const {
-    return append_log_.report().state == protocol::LogState::counts ? 0 : budget_.data();
-  }
+  [[nodiscard]] uint64_t bytes_to_save() const { return log_counts(append_log_.report().state) ? 0 : budget_.data(); }
   // Whether every slot for which a chain names this process is saved under a seal.
   [[nodiscard]] bool has_saved_all() const;
   [[nodiscard]] bool is_saving() const { return fiber_.is_running(); }

@@ -26,7 +26,10 @@ bool may_start_from_log(const ring::Table& table, Slot slot) {
 }  // namespace
 
 size_t count_logs(const ring::Table& table, Slot slot, protocol::LogState state) {
-  const auto has_state = [&](MemberId member) { return log_status_of(table.message().logs, member).state == state; };
+  const auto has_state = [&](MemberId member) {
+    const protocol::LogState own = log_status_of(table.message().logs, member).state;
+    return own == state || (log_counts(own) && log_counts(state));
+  };
   return static_cast<size_t>(std::ranges::count_if(table.range(slot).chain, has_state));
 }
 

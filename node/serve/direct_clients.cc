@@ -61,6 +61,10 @@ Micros DirectClients::next_tick() const {
   return std::min(leader_.next_tick(), oldest == kNever ? kNever : oldest + view_.request_timeout());
 }
 
+std::optional<size_t> DirectClients::complete_logs(std::span<const session::Place> written) const {
+  return view_.table.complete_logs_of(written, view_.settings.text(Setting::appendfsync) == "always");
+}
+
 int64_t DirectClients::replicas(std::span<const session::Place> written) const {
   return static_cast<int64_t>(written.empty() ? view_.table.replicas_of_all(view_.self)
                                               : view_.table.replicas_of(written));

@@ -85,6 +85,7 @@ class DirectClients final : private session::Backend, private RequestSource {
   }
   void info(std::string_view section, session::InfoWriter& out) override { info_(section, out); }
   [[nodiscard]] int64_t replicas(std::span<const session::Place> written) const override;
+  [[nodiscard]] std::optional<size_t> complete_logs(std::span<const session::Place> written) const override;
 
   // ---- RequestSource
   void release(Slot /*slot*/, const Destination& to, std::string_view reply) override { complete(to.ticket, reply); }

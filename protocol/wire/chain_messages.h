@@ -16,6 +16,8 @@ namespace chainring::protocol {
 enum class RecordKind : uint8_t {
   ops = 0,
   levelling = 1,  // sent again under a promised epoch before that epoch is active [stop-promise]
+  // From kGrowthVersion on. It must not be committed before a Synced has covered it [synced-follows].
+  unsynced = 2,
 };
 
 // All ops of one command on one slot [one-record], and the answer that settles a retry of that command [run-once]. A
@@ -113,15 +115,21 @@ struct Gap {
   void fields(auto& a) { a(slot, epoch, expected); }
 };
 
-// Somebody waits for these records to be committed: the receiver sends their acknowledgements at once [lazy-acks].
-struct AckWantedItem {
+// The records of a slot up to this one.
+struct RecordsThrough {
   Slot slot = 0;
   Epoch epoch = 0;
   Sequence sequence = 0;
   void fields(auto& a) { a(slot, epoch, sequence); }
 };
+// Somebody waits for these records to be committed: the receiver sends their acknowledgements at once [lazy-acks].
 struct AckWanted {
-  std::vector<AckWantedItem> items;
+  std::vector<RecordsThrough> items;
+  void fields(auto& a) { a(items); }
+};
+// No disk from the head to the sender holds these records back any more [synced-follows].
+struct Synced {
+  std::vector<RecordsThrough> items;
   void fields(auto& a) { a(items); }
 };
 

@@ -55,6 +55,7 @@ enum class FrameType : uint16_t {
   copy_end = 34,       // tail -> learner: CopyEnd
   learn = 35,          // learner -> tail: Learn
   ack_wanted = 36,     // member -> successor: AckWanted
+  synced = 96,         // member -> successor: Synced
   catch_up = 40,       // tail -> learner: CatchUp, then records
   // Eviction: protocol/wire/eviction_messages.h.
   memory_level = 37,    // member -> head: MemoryLevel

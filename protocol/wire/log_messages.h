@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/release.h"
 #include "base/time.h"
 
 namespace chainring::protocol {
@@ -17,6 +18,8 @@ namespace chainring::protocol {
 // The number of a mark in the logs. It rises about once a second [one-cut].
 using Cut = uint64_t;
 inline constexpr Cut kNoCut = UINT64_MAX;  // a log is read to its end
+// The same, even if its writer was a learner. Only a complete log has all records up to there [logs-are-complete].
+inline constexpr Cut kAllRecords = kNoCut - 1;
 // A cut is at most this many marks before the last mark of any log that is read.
 inline constexpr uint64_t kCutWindow = 4;
 
@@ -26,7 +29,17 @@ struct CutNumber {
   void fields(auto& a) { a(number); }
 };
 
-enum class LogState : uint8_t { off = 0, starting = 1, counts = 2, behind = 3 };
+enum class LogState : uint8_t {
+  off = 0,
+  starting = 1,
+  counts = 2,
+  behind = 3,
+  // From kGrowthVersion on. The log counts, and no record is committed before it is synced there [logs-are-complete].
+  complete = 4,
+};
+[[nodiscard]] constexpr bool log_counts(LogState state) {
+  return state == LogState::counts || state == LogState::complete;
+}
 
 // The state of a member's log, as the coordinators have committed it [log-behind].
 struct LogStatus {
@@ -44,7 +57,11 @@ struct LogReport {
   uint64_t synced = 0;        // the length of the log that is synced, since the process began [log-lengths]
   std::string trouble = {};   // why the log is behind
   bool has_outdated = false;  // the directory has a log with slots that counts no more [superseded-logs-go]
-  void fields(auto& a) { a(change, state, synced, trouble, has_outdated); }
+  bool is_only_slow = false;  // it is behind, but could stay complete [last-disk-stays]
+  void fields(auto& a) {
+    a(change, state, synced, trouble, has_outdated);
+    if (a.version() >= kGrowthVersion) a(is_only_slow);
+  }
 };
 
 // A cluster map that an earlier process has left in the node's directory [map-on-disk].

@@ -12,7 +12,7 @@ namespace chainring::protocol {
 inline constexpr std::array<std::string_view, 4> kLogStateNames = {"off", "starting", "counts", "behind"};
 
 [[nodiscard]] constexpr std::string_view log_state_name(LogState state) {
-  const auto index = static_cast<size_t>(state);
+  const auto index = static_cast<size_t>(log_counts(state) ? LogState::counts : state);
   return index < kLogStateNames.size() ? kLogStateNames[index] : "unknown";
 }
 

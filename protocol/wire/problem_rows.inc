@@ -49,7 +49,8 @@ PROBLEM(log_behind, warning,
     "The disk of a node is too slow or has failed, so its append-only log does not count after a crash. There is "
     "one entry for each such node.")
 PROBLEM(appendonly_differs, warning,
-    "Some nodes write an append-only log, and others that hold slots do not.")
+    "Some nodes write an append-only log, and others that hold slots do not. Or only some have "
+    "`appendfsync always`.")
 PROBLEM(started_older, warning,
     "Slots were loaded from logs that did not count, after `chainring serve-older`. The entry stays for a day.")
 PROBLEM(started_doubtful, warning,
@@ -129,7 +130,7 @@ PROBLEM(link_slow, info,
     "The link between two nodes takes longer than `slow-host-ms`, and five times as long as their other links.")
 PROBLEM(disk_slow, info,
     "The last sync of a coordinator took `election-ms` or longer, or that of a node's append-only log took half a "
-    "second.")
+    "second. With `appendfsync always`, a quarter of `lease-ms` is enough for a node.")
 PROBLEM(overloaded, info,
     "The named node or router [has more work than it can "
     "do](operations/monitoring.md#finding-the-cause-of-an-overload), so its clients wait.")

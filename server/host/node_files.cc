@@ -56,11 +56,10 @@ std::string keep_log_on(Settings& settings, const std::set<Setting>& given) {
                   " are deleted once the cluster has its data again. They stay only if CONFIG SET has switched "
                   "appendonly on for the whole cluster.");
   }
-  Status set = settings.set(Setting::appendonly, "yes");
-  if (set.ok() && settings.text(Setting::appendfsync) == "always") set = settings.set(Setting::appendfsync, "everysec");
-  ASSERT(set.ok(), "the values are valid");
+  const Status set = settings.set(Setting::appendonly, "yes");
+  ASSERT(set.ok(), "the value is valid");
   return concat("appendonly is not set, but ", settings.text(Setting::dir),
-                " has append-only logs. So the log stays on, and is synced every second. To switch it off and delete "
+                " has append-only logs. So the log stays on. To switch it off and delete "
                 "the logs, start with --appendonly no, or send CONFIG SET appendonly no.");
 }
 

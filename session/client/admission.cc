@@ -16,6 +16,9 @@ bool may_run_while_listening(const protocol::CommandSpec& command) {
   switch (why) {
     case Refused::unknown:
       return protocol::unknown_command(args);
+    case Refused::no_syncs:
+      return concat(protocol::errors::unknown_command(args[0], args.data() + 1, args.size() - 1),
+                    "(It needs appendonly yes and appendfsync always.)");
     case Refused::arity:
       return protocol::errors::wrong_arity(command->name);
     case Refused::no_login:

@@ -11,7 +11,17 @@ namespace chainring::session {
 // The error for a client that may not come in this way [safe-defaults, one-port]; empty for none.
 [[nodiscard]] std::string_view denial(const Environment& env, const ConnOrigin& origin);
 
-enum class Refused : uint8_t { no, unknown, arity, no_login, sentinel_port, no_cluster, listening, late_handshake };
+enum class Refused : uint8_t {
+  no,
+  unknown,
+  no_syncs,
+  arity,
+  no_login,
+  sentinel_port,
+  no_cluster,
+  listening,
+  late_handshake
+};
 
 // In RESP2 a client that listens cannot tell replies from messages, so it may send little else.
 [[nodiscard]] bool may_run_while_listening(const protocol::CommandSpec& command);
@@ -21,7 +31,9 @@ enum class Refused : uint8_t { no, unknown, arity, no_login, sentinel_port, no_c
                                          const protocol::CommandSpec* command, size_t words) {
   if (command == nullptr) return Refused::unknown;
   bool lacks_cluster = false;
-  if (command->has(protocol::kClusterOnly | protocol::kContainer)) [[unlikely]] {
+  if (command->has(protocol::kClusterOnly | protocol::kContainer | protocol::kBlocking)) [[unlikely]] {
+    // Redisson would wait for each of its locks if the command were known.
+    if (command->id == protocol::CommandId::waitaof && !env.backend.complete_logs({})) return Refused::no_syncs;
     lacks_cluster = command->has(protocol::kClusterOnly) && !env.role.speaks_cluster;
     if (command->has(protocol::kContainer) && words > 1 && !lacks_cluster) return Refused::unknown;
   }

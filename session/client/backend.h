@@ -168,6 +168,10 @@ class Backend {
   // How many members beside the head have all acknowledged writes to these places. An empty list stands for all places
   // of this process. For WAIT and INFO replication.
   [[nodiscard]] virtual int64_t replicas(std::span<const Place> written) const = 0;
+  // How many logs have synced all these writes, for WAITAOF. Returns nullopt unless writes wait for syncs.
+  [[nodiscard]] virtual std::optional<size_t> complete_logs(std::span<const Place> /*written*/) const {
+    return std::nullopt;
+  }
 };
 
 // What the parts of Clients use of their process. None of it is owned, and all of it outlives them.

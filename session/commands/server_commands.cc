@@ -195,6 +195,21 @@ void wait(CommandContext& call) {
   call.client.written.waited();
 }
 
+// The same holds for the disks [sync-in-parallel]. Any log that counts stands for the local one.
+void waitaof(CommandContext& call) {
+  const std::optional<int64_t> local = parse_int(call.args[1]);
+  if (!local) return call.reply.error(protocol::errors::kNotInteger);
+  if (*local < 0 || *local > 1) return call.reply.error("ERR value is out of range, value must between 0 and 1");
+  const std::string_view error = protocol::wait_error(call.args.subspan(1), call.clients.env().now.wall);
+  if (!error.empty()) return call.reply.error(error);
+  const auto logs =
+      static_cast<int64_t>(call.clients.env().backend.complete_logs(call.client.written.places()).value_or(0));
+  call.reply.array(2);
+  call.reply.integer(std::min<int64_t>(logs, 1));
+  call.reply.integer(std::max<int64_t>(logs - 1, 0));
+  call.client.written.waited();
+}
+
 void lolwut(CommandContext& call) {
   constexpr std::string_view kPicture =
       "      o---o\n"
@@ -271,6 +286,7 @@ void add_server_commands(HandlerTable& table) {
   set_handler(table, CommandId::time, time);
   set_handler(table, CommandId::role, role);
   set_handler(table, CommandId::wait, wait);
+  set_handler(table, CommandId::waitaof, waitaof);
   set_handler(table, CommandId::lolwut, lolwut);
   set_handler(table, CommandId::memory_doctor, memory_doctor);
   set_handler(table, CommandId::memory_purge, memory_purge);

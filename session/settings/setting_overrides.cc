@@ -25,8 +25,7 @@ SettingOverrides::Override& SettingOverrides::override_of(Setting id, const Sett
   return overrides_.try_emplace(id, Override{std::string(settings.text(id)), settings.was_set(id)}).first->second;
 }
 
-// [log-by-default] Both CONFIG SET and a value that this process was given come before the cluster's choice. The choice
-// must not make the settings invalid, which it would together with `appendfsync always`.
+// [log-by-default] Both CONFIG SET and a value that this process was given come before the cluster's choice.
 std::vector<protocol::SharedSetting> SettingOverrides::implied_by(const std::vector<protocol::SharedSetting>& shared,
                                                                   const Settings& settings) const {
   const auto has = [&](std::string_view name) {
@@ -35,10 +34,7 @@ std::vector<protocol::SharedSetting> SettingOverrides::implied_by(const std::vec
   const auto known = overrides_.find(Setting::appendonly);
   const bool is_given = known == overrides_.end() ? settings.was_set(Setting::appendonly) : known->second.is_given;
   if (!has(kLogOfBootstrap) || has("appendonly") || is_given) return {};
-  std::vector<protocol::SharedSetting> implied = {{"appendonly", "yes"}};
-  if (!has("appendfsync") && own_text(Setting::appendfsync, settings) == "always")
-    implied.push_back({"appendfsync", "everysec"});
-  return implied;
+  return {{"appendonly", "yes"}};
 }
 
 bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& shared, Settings& settings, Log& log) {
@@ -66,10 +62,8 @@ bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& shared,
       log.info(concat(spec->name, " is '", one.value,
                       "' in the whole cluster, by CONFIG SET at a router; it overrides '", known.own,
                       "' here, until CONFIG SET ", spec->name, " ", kOwnValue));
-    } else if (spec->id == Setting::appendonly) {
-      log.info("appendonly is 'yes', because the cluster was bootstrapped with append-only logs");
     } else {
-      log.warning(kNoSyncPerWrite);
+      log.info("appendonly is 'yes', because the cluster was bootstrapped with append-only logs");
     }
   }
   std::erase_if(overrides_, [&](const auto& entry) {
@@ -82,9 +76,6 @@ bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& shared,
     log.info(concat(spec.name, " is '", entry.second.own, "' again, this process's own value"));
     return true;
   });
-  // The router has checked the values against its own settings, which may differ from those of this process.
-  if (changed && settings.flag(Setting::appendonly) && settings.text(Setting::appendfsync) == "always")
-    log.warning(kNoSyncPerWrite);
   return changed;
 }
 

@@ -127,6 +127,8 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::Gap>(payload);
     case ack_wanted:
       return check_message<protocol::AckWanted>(payload);
+    case synced:
+      return check_message<protocol::Synced>(payload);
     case copy_part:
       return check_message<protocol::CopyPart>(payload);
     case catch_up:

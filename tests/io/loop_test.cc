@@ -100,6 +100,31 @@ TEST_CASE("Loop.waker: a DiskThread that has done a job ends the wait", "[sync-b
   }
 }
 
+TEST_CASE("DiskThread: goes on beside a removal, and wakes a node only for what it awaits", "[sync-in-parallel]") {
+  const TempDirectory directory;
+  Result<std::unique_ptr<RealDisk>> disk = RealDisk::open_directory(directory.path());
+  REQUIRE(disk.ok());
+  std::binary_semaphore may_finish(0);
+  std::counting_semaphore<> wakes(0);
+  {
+    DiskThread thread(*std::move(disk), [&] { wakes.release(); }, DiskThread::Wakes::after_awaited_jobs);
+    const auto sync = [](Disk& on) { return on.sync_directory(); };
+    const auto removal = thread.submit(
+        [&](Disk& /*on*/) {
+          may_finish.acquire();
+          return Status();
+        },
+        BackgroundDisk::Kind::aside);
+    thread.submit(sync);
+    const auto awaited = thread.submit(sync, BackgroundDisk::Kind::awaited);
+    CHECK(wakes.try_acquire_for(std::chrono::seconds(20)));
+    CHECK(awaited->done);
+    CHECK_FALSE(removal->done);
+    may_finish.release();
+  }
+  CHECK_FALSE(wakes.try_acquire());
+}
+
 TEST_CASE("Loop.waker: a call ends one wait, and the next wait lasts until next_wake()") {
   World world;
   world.loop.waker()();

@@ -71,6 +71,7 @@ TEST_CASE("Table.replicas_of: by the shortest chain, and a majority of the coord
   CHECK(replicas({16383}) == 0);
   CHECK(replicas({kSlotCount}) == 1);
   CHECK(table.replicas_of_all() == 0);
+  CHECK_FALSE(table.complete_logs_of({}, true));
   CHECK(table.replicas_of_all(2) == 2);
   CHECK(table.replicas_of_all(3) == 0);
   CHECK(Table().replicas_of_all() == 0);

@@ -49,6 +49,8 @@ class FakeBackend final : public Backend {
     for (const Place place : written) least = std::min(least, reached.at(place));
     return least;
   }
+  [[nodiscard]] std::optional<size_t> complete_logs(std::span<const Place> /*written*/) const override { return logs; }
+  std::optional<size_t> logs;
 
   struct SeenTransaction {
     Ticket ticket;

@@ -20,7 +20,8 @@ chainring_compile_together(cluster_world warm_role SOURCES
   faults/cut_off.cc faults/excuses.cc
   faults/outage.cc faults/restores.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
   greedy/crowd.cc greedy/heap_meter.cc greedy/loads.cc greedy/overload.cc
-  power/ledger.cc power/ledger_client.cc power/load_checker.cc power/moving_keys.cc power/power_cuts.cc
+  power/ledger.cc power/ledger_client.cc power/load_checker.cc power/complete_logs.cc power/moving_keys.cc
+  power/power_cuts.cc
   users/limited_client.cc users/pipelining_client.cc users/revocations.cc users/rights_history.cc
   users/users_operator.cc)
 target_link_libraries(cluster_world PUBLIC histories chainring_node chainring_router chainring_coordinator
@@ -127,6 +128,14 @@ foreach(SCENE cut:3 cut:7 cut-in-start:5 cut-in-pass:3 cut-in-move:5 cut-in-shut
   set_tests_properties("${NAME}" PROPERTIES COST 5)
   chainring_test_needs("${NAME}" TARGETS cluster_sim CLOCKLESS)
 endforeach()
+# With `appendfsync always`, the power is cut in barriers, passes, moves and switches.
+foreach(SCENE cut:3 cut-in-barrier:3 cut-in-barrier:5 cut-in-pass:3 cut-in-pass:5 cut-in-move:3 cut-in-move:5
+    cut-in-start:5 syncs-switched:3 syncs-switched:5 chain-lost:5 bad-disk:3 logs-behind:3 disks-hang:3 disks-hang:5)
+  string(REPLACE ":" ";--nodes;" OPTIONS ${SCENE})
+  string(REPLACE ":" " with " NAME "cluster simulation of appendfsync always in ${SCENE} nodes")
+  add_test(NAME "${NAME}" COMMAND cluster_sim --seed 1 --power --always --episode ${OPTIONS})
+  chainring_test_needs("${NAME}" TARGETS cluster_sim CLOCKLESS)
+endforeach()
 # Each other course in which nodes restart, with logs. The first seed and the number of seeds follow the colons.
 foreach(COURSE faults:1:6 failure:1:3 restart:1:2 users:1:4 rolling:1:1 upgrade:2:1 sick:1:2 zones:8:2)
   string(REGEX REPLACE ":.*" "" NAME ${COURSE})
@@ -156,7 +165,7 @@ chainring_test_needs("cluster simulation: a few seeds" TARGETS cluster_sim QUICK
 chainring_test(sim_tests LINK cluster_world EXTENDED
   SOURCES commands_test.cc deaths_test.cc eviction_test.cc expiry_hold_test.cc groups_test.cc history/history_test.cc
   ahead_test.cc joint_reads_test.cc lock_patterns_test.cc clock_step_test.cc later_release_test.cc loss_test.cc
-  one_failure_test.cc
+  one_failure_test.cc syncs_test.cc
   history/history_file_test.cc leases_test.cc history/list_history_test.cc memory_test.cc steps_test.cc
   history/lock_history_test.cc history/queue_history_test.cc final_save_test.cc stop_test.cc world_test.cc
   moving_keys_test.cc deadline_test.cc pipeline_test.cc kept_copies_test.cc users/rights_history_test.cc
@@ -170,7 +179,8 @@ chainring_test(extremes_test LINK cluster_world EXTENDED SOURCES extremes_test.c
 foreach(RUN "unsharded --seeds 8" "unsharded --router-inside --first 9 --seeds 6" "unsharded --failure --seeds 3"
     "unsharded --power --episode cut-in-pass --nodes 3" "switches --seeds 6" "switches --unsharded --calm --seeds 2"
     "switches --unsharded --router-inside --logs" "switches --power --episode cut --nodes 3"
-    "switches --unsharded --power --episode moving-keys --nodes 5")
+    "switches --unsharded --power --episode moving-keys --nodes 5" "unsharded --router-inside --always --seeds 3"
+    "switches --power --always --episode cut --nodes 3")
   separate_arguments(OPTIONS UNIX_COMMAND "--${RUN}")
   add_test(NAME "cluster simulation: ${RUN}" COMMAND cluster_sim ${OPTIONS})
   set_tests_properties("cluster simulation: ${RUN}" PROPERTIES COST 5)

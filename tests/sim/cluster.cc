@@ -132,6 +132,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   shape.splits_commands = plan.scenario == Scenario::calm;
   shape.splits_flushes = shape.splits_commands && plan.seed % 2 == 0;
   if (plan.logs) shape.saves = shape.logs = true;
+  shape.syncs = plan.syncs;
   if (plan.scenario == Scenario::power) PowerCuts::adapt(shape, plan.nodes, random);
   if (plan.scenario == Scenario::users) Revocations::adapt(shape);
   if (plan.scenario == Scenario::rolling) Rollouts::adapt(shape);

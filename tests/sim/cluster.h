@@ -49,6 +49,7 @@ struct ClusterPlan {
   bool verbose = false;
   bool moves_keys = false;     // placement rules move keys, whatever the seed is
   bool logs = false;           // nodes have append-only logs in any scenario, and the run ends with a power cut
+  bool syncs = false;          // they have `appendfsync always`; REQUIRES: logs
   bool router_inside = false;  // routers run inside nodes, in any scenario
   bool backups = false;        // clients take backups, whatever the seed is
   bool caches = false;         // clients cache keys, whatever the seed is

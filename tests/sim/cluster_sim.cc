@@ -13,6 +13,7 @@
 // With --greedy nothing fails, and clients ask for more than the links and the memory can take.
 // With --upgrade the processes go back and forth between two releases, and then the upgrade is finished.
 // In the other courses, the nodes have logs in every 25th seed, or in all seeds with --logs.
+// With --always they have `appendfsync always` in any course, and no power cut may lose a write that a client knows of.
 // With --from-disk they have logs too, and some restarted node has to catch up from its disk.
 // Placement rules move keys in some seeds of every course, or in all seeds with --moves.
 // Clients take backups in every fifth seed, or in all seeds with --backups. --power and --greedy have none.
@@ -29,7 +30,7 @@
 // [prepared-hidden] [no-deadlock] [transaction-time]
 // [lock-line] [waiter-leaves] [leader-times-out] [all-names] [shared-locks] [lock-guard] [lock-patterns]
 // [crash-kept] [log-passes] [logged-before-joining] [log-of-the-chain] [log-behind] [log-lengths] [one-cut]
-// [memory-before-disk] [logs-together] [logged-positions]
+// [memory-before-disk] [logs-together] [logged-positions] [logs-are-complete]
 // [ok-means-everywhere] [clients-follow] [requests-state-revision] [admin-needs-contact] [users-before-service]
 // [ready-with-copies] [stop-in-time] [messages-arrive] [inside-is-a-link] [local-read] [local-order] [backup-cut]
 // [one-slot]
@@ -86,6 +87,7 @@ std::optional<sim::Scenario> scenario_named(std::string_view option) {
 // The options that can be added to any course.
 bool* flag_named(std::string_view option, sim::ClusterPlan& plan) {
   if (option == "--logs" || option == "--from-disk") return &plan.logs;
+  if (option == "--always") return &plan.syncs;
   if (option == "--backups") return &plan.backups;
   if (option == "--caches") return &plan.caches;
   if (option == "--unsharded") return &plan.unsharded;
@@ -212,7 +214,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr,
                  "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--backups] [--logs] [--moves] "
                  "[--router-inside] [--from-disk]\n"
-                 "  [--unsharded] [--switches] [--caches]\n"
+                 "  [--unsharded] [--switches] [--caches] [--always]\n"
                  "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
                  "   --restore | --cut-off | --zones | --power [--episode NAME] [--nodes N]]\n");
     return 2;
@@ -221,7 +223,8 @@ int main(int argc, char** argv) {
   for (uint64_t i = 0; i < options->seeds; ++i) {
     sim::ClusterPlan plan = options->plan;
     plan.seed = options->first + i;
-    plan.logs = plan.logs || plan.seed % kLogsEvery == 0;
+    plan.syncs = plan.syncs || plan.episode >= sim::kFirstEpisodeWithSyncs;
+    plan.logs = plan.logs || plan.syncs || plan.seed % kLogsEvery == 0;
     chainring::testing::set_abort_line(concat("SEED=", plan.seed, "  run again: ./dev sim cluster --seed ", plan.seed,
                                               " --verbose", options->course, "\n"));
     const double begun = cpu_millis();

@@ -45,11 +45,11 @@ std::vector<Address> addresses_from(uint16_t first_port, size_t count) {
   return addresses;
 }
 
-// Each job takes a while. Those of a process that is gone are not done. The disk of a coordinator wakes it after each.
+// Each job takes a while. Those of a process that is gone are not done. A coordinator is woken after each.
 class SlowDisk final : public BackgroundDisk, public std::enable_shared_from_this<SlowDisk> {
  public:
-  SlowDisk(World& world, Disk& disk, const DiskPace& pace, std::optional<HostId> coordinator = {})
-      : world_(world), disk_(disk), pace_(pace), coordinator_(coordinator) {}
+  SlowDisk(World& world, Disk& disk, const DiskPace& pace, HostId host, bool is_of_coordinator)
+      : world_(world), disk_(disk), pace_(pace), host_(host), is_of_coordinator_(is_of_coordinator) {}
 
  private:
   void enqueue(std::shared_ptr<Job> job) override {
@@ -60,15 +60,19 @@ class SlowDisk final : public BackgroundDisk, public std::enable_shared_from_thi
     });
   }
   void run(Job& job) {
-    if (coordinator_ && !world_.running(*coordinator_)) return;
+    if (is_of_coordinator_ && !world_.running(host_)) return;
     job.run(disk_);
-    if (coordinator_) world_.wake(*coordinator_);
+    // As in the event loop, the process of a node gets a turn only if it says then that one is due.
+    const Process* const woken = job.kind == Kind::awaited ? world_.process(host_) : nullptr;
+    if (is_of_coordinator_ || (woken != nullptr && woken->next_wake() <= world_.local_now(host_).mono))
+      world_.wake(host_);
   }
 
   World& world_;
   Disk& disk_;
   const DiskPace& pace_;
-  const std::optional<HostId> coordinator_;
+  const HostId host_;
+  const bool is_of_coordinator_;
   Micros free_at_ = 0;
 };
 
@@ -255,6 +259,7 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
   if (role == kNodeRole && !shape_.saves) must(settings.set(Setting::save_on_stop, "no"));
   if (role == kNodeRole && shape_.logs) {
     must(settings.set(Setting::appendonly, "yes"));
+    if (shape_.syncs) must(settings.set(Setting::appendfsync, "always"));
     must(settings.set(Setting::auto_aof_rewrite_min_size, "65536"));
   }
   if (role == kNodeRole && shape_.evicts) must(settings.set(Setting::maxmemory_policy, "allkeys-random"));
@@ -299,7 +304,7 @@ void Hosts::add_coordinators(const Shape& shape) {
     return [this, own, disk, host, threads = std::array<std::shared_ptr<SlowDisk>, 2>()](
                Transport& transport, Random& random, Log& log) mutable {
       must(own.set(Setting::founding, founding_));
-      for (auto& thread : threads) thread = std::make_shared<SlowDisk>(world_, *disk, disk_paces_[host], host);
+      for (auto& thread : threads) thread = std::make_shared<SlowDisk>(world_, *disk, disk_paces_[host], host, true);
       return std::make_unique<coordinator::Coordinator>(
           own, transport, raft::ReplicaDisks{*disk, *threads[0], *threads[1]}, random, log);
     };
@@ -339,7 +344,7 @@ void Hosts::add_routers() {
 session::RoleFacts Hosts::facts_of(HostId host, const Settings& own) const {
   session::RoleFacts facts;
   if (shape_.saves || (shape_.router_disks && own.role() == kRouterRole))
-    facts.disk = std::make_shared<SlowDisk>(world_, disk_of(host), disk_paces_[host]);
+    facts.disk = std::make_shared<SlowDisk>(world_, disk_of(host), disk_paces_[host], host, false);
   if (shape_.adapt_facts) shape_.adapt_facts(own.text(Setting::name), facts);
   return facts;
 }

@@ -70,6 +70,7 @@ struct Shape {
   uint64_t maxmemory = 0;        // of each node; 0: no limit
   bool saves = false;            // nodes have disks
   bool logs = false;             // nodes write append-only logs; REQUIRES: saves
+  bool syncs = false;            // they have `appendfsync always`; REQUIRES: logs
   bool router_disks = false;     // routers have disks even without `saves`
   bool replies_loading = false;  // routers have `outage-reply loading`
   bool empty_on_loss = false;

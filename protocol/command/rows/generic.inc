@@ -122,3 +122,7 @@ COMMAND(unlink, "unlink", "key [key ...]", -2, kWrite | kFast | kApartEach, Rout
 COMMAND(wait, "wait", "numreplicas timeout", 3, kBlocking | kInScripts, Routing::session, .group = Group::generic,
   .since = "3.0.0", .complexity = "O(1)", .summary = "Returns how many replicas have the writes of this connection.",
   .categories = "connection", .tips = "request_policy:all_shards response_policy:agg_min")
+COMMAND(waitaof, "waitaof", "numlocal numreplicas timeout", 4, kBlocking | kNoScript, Routing::session,
+  .group = Group::generic, .since = "7.2.0", .complexity = "O(1)",
+  .summary = "Returns how many append-only logs have synced the writes of this connection.",
+  .categories = "connection", .tips = "request_policy:all_shards response_policy:agg_min")

@@ -225,19 +225,6 @@ TEST_CASE("Settings.validate: the defaults of every role hold, and promise less 
         1000);
 }
 
-TEST_CASE("Settings.validate: appendfsync always is refused only together with appendonly yes") {
-  for (const Role role : {kNodeRole, kRouterRole, kCoordinatorRole, kUpCommand}) {
-    INFO(int(role));
-    Settings settings = valid(role);
-    REQUIRE(settings.set(Setting::appendfsync, "always").ok());
-    CHECK(settings.validate().ok());
-    REQUIRE(settings.set(Setting::appendonly, "yes").ok());
-    CHECK(message_of(settings.validate()) == kNoSyncPerWrite);
-    REQUIRE(settings.set(Setting::appendfsync, "no").ok());
-    CHECK(settings.validate().ok());
-  }
-}
-
 TEST_CASE("Settings.set: appendonly-stop-at takes only places as nodes print them", "[log-stop-at]") {
   Settings settings(kNodeRole);
   for (const char* places : {"", "51f09c3e7a2b44d8:00000000000186a0", "1f:0,2e:ff"}) {

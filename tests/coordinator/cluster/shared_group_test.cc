@@ -59,21 +59,25 @@ TEST_CASE("Group: nodes get what their values of evict-only have in common, also
   CHECK(agreed().empty());
 }
 
-TEST_CASE("Group: appendfsync always is refused together with append-only logs, whichever comes first") {
+TEST_CASE("Group: CONFIG SET appendfsync always is answered when all logs that count are complete", "[always-agreed]") {
+  using protocol::LogState;
   Sharing group;
-  const std::string refusal = concat("-ERR CONFIG SET failed - ", kNoSyncPerWrite, "\r\n");
-  SECTION("appendfsync") {
-    CHECK(group.ask("CONFIG SET appendfsync always") == "+OK\r\n");
-    CHECK(group.ask("CONFIG SET appendonly yes") == refusal);
-    CHECK(group.ask("CONFIG SET appendonly yes appendfsync no") == "+OK\r\n");
-  }
-  SECTION("appendonly") { CHECK(group.ask("CONFIG SET appendonly yes") == "+OK\r\n"); }
-  SECTION("appendonly in the file of a node") {
-    group.running("n1").log_report = {1, protocol::LogState::counts};
+  REQUIRE(group.ask("CONFIG SET appendfsync always") == "+OK\r\n");  // there are no logs
+  group.router().patience = 60 * kMicrosPerSecond;
+  const size_t call = group.router().call("CONFIG SET appendonly yes");
+  for (const LogState state : {LogState::off, LogState::starting, LogState::counts}) {
+    group.running("n1").log_report = {1, LogState::complete};
+    group.running("n2").log_report = {static_cast<uint32_t>(state), state};
     group.pass(kMicrosPerSecond);
+    CHECK_FALSE(group.answered(call));
   }
-  CHECK(group.ask("CONFIG SET appendfsync always") == refusal);
-  CHECK(group.ask("CONFIG SET appendonly no appendfsync always") == "+OK\r\n");
+  const bool has_log = GENERATE(true, false);
+  if (!has_log) group.running("n1").log_report = {2, LogState::behind};
+  group.pass(kMicrosPerSecond);
+  group.running("n2").log_report = {3, has_log ? LogState::complete : LogState::behind};
+  REQUIRE(group.within(kMicrosPerSecond, [&] { return group.answered(call); }));
+  CHECK(
+      group.ask("CONFIG SET appendfsync always").starts_with(has_log ? "+OK" : "-ERR appendfsync is always now, but"));
 }
 
 TEST_CASE("Group: CONFIG SET is OK when all nodes with a lease and all routers that are heard know",

@@ -132,6 +132,58 @@ TEST_CASE("StartPlanner: goes on without a disk that hangs, unless no other log 
   CHECK(f.choose() == (other_counts ? Chosen{{5, 50}, {7, 50}} : Chosen()));
 }
 
+TEST_CASE("StartPlanner: complete logs come first, and are cut only beside a log that is not complete",
+          "[logs-are-complete]") {
+  PowerCut f;
+  const bool are_both_complete = GENERATE(true, false);
+  f.ring.apply(LogStateEntry{{1, 2, LogState::complete}});
+  if (are_both_complete) f.ring.apply(LogStateEntry{{4, 2, LogState::complete}});
+  f.restart_all({log_of(1, 50), log_of(2, 51), log_of(3, 52), log_of(4, 51)});
+  constexpr protocol::Cut kAll = protocol::kAllRecords;
+  CHECK(f.choose() == (are_both_complete ? Chosen{{5, kAll}, {8, kAll}} : Chosen{{5, 50}, {7, 50}}));
+}
+
+TEST_CASE("StartPlanner: older logs cut no synced write off", "[logs-are-complete][serve-older]") {
+  PowerCut f;
+  const LogState first = GENERATE(LogState::complete, LogState::behind);
+  for (const MemberId id : {1, 2, 3, 4}) f.ring.apply(LogStateEntry{{id, 2, id == 1 ? first : LogState::behind}});
+  f.restart_all({log_of(1, 52), log_of(2, 51), log_of(3, 50), log_of(4, 49)});
+  for (const MemberId reader : {5, 7}) f.ring.apply(LogStateEntry{{reader, 1, LogState::complete}});
+  f.ring.apply(ServeOlderEntry{{1, 2, 3, 4}, {}});
+  CHECK(f.choose() ==
+        Chosen{{5, first == LogState::complete ? protocol::kAllRecords : protocol::kNoCut}, {7, protocol::kNoCut}});
+}
+
+TEST_CASE("LogBook: a slow log stays complete while it is the last one of a chain", "[last-disk-stays]") {
+  RingFixture f(3);
+  f.place({1, 2, 3});
+  LogBook book(f.ring, 0);
+  const auto commit = [&] {
+    for (const LogStateEntry& entry : book.news()) f.ring.apply(entry);
+    std::vector<LogState> states;
+    for (const protocol::LogStatus& log : f.ring.table().logs) states.push_back(log.state);
+    return states;
+  };
+  using enum LogState;
+  for (const MemberId id : {1, 2, 3}) book.on_report(id, {1, complete});
+  commit();
+  const protocol::LogReport slow{.change = 2, .state = behind, .is_only_slow = true};
+  book.on_report(1, slow);
+  CHECK(commit() == std::vector{behind, complete, complete});
+  for (const MemberId id : {2, 3}) book.on_report(id, slow);
+  CHECK(commit() == std::vector{behind, complete, complete});
+  CHECK_FALSE(book.withholds_lease(2));
+  SECTION("until another log is back") {
+    book.on_report(1, {3, complete});
+    commit();
+    CHECK(commit() == std::vector{complete, behind, behind});
+  }
+  SECTION("or until it fails") {
+    for (const MemberId id : {2, 3}) book.on_report(id, {2, behind});
+    CHECK(commit() == std::vector{behind, behind, behind});
+  }
+}
+
 TEST_CASE("LogBook: withholds the lease until it is committed that a log no longer counts", "[log-behind]") {
   RingFixture f(1);
   LogBook book(f.ring, 0);

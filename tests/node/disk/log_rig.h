@@ -45,6 +45,7 @@ class LogRig final : private AnswerSink {
     copies.follow_table();
     REQUIRE(store.apply_table(view.table, view.self, 1).ok());
     log.follow_table();
+    log.release_records();
   }
   void intend_empty() {
     range() = {0, kLastSlot, range().epoch, {}, range().epoch + 1, {view.self}, {}};
@@ -80,7 +81,9 @@ class LogRig final : private AnswerSink {
   // One turn, 10 ms after the last one.
   void turn() {
     view.now.mono += 10 * kMicrosPerMilli;
+    if (short_lease != 0) view.lease.grant({view.self, view.now.mono, short_lease, view.key_time(), 1}, view.now);
     if (log.needs_marks() && view.cut.tick(view.key_time(), view.now.mono)) log.write_mark();
+    if (log.holds_records()) log.release_records();
     budget.measure();
     log.copy();
     copies.work();
@@ -175,6 +178,7 @@ class LogRig final : private AnswerSink {
   DiskCopies copies{view, store, budget, log, recent, lines, background.get()};
   protocol::TableMessage map;
   MemberId predecessor = kNoMember;
+  Micros short_lease = 0;  // it is renewed in each turn; 0: the first lease never ends
   bool disk_works = true;
   bool notes_states = true;  // the coordinators commit what the log reports
 

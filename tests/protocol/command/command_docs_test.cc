@@ -102,8 +102,8 @@ TEST_CASE("COMMAND LIST: by pattern, by category, by module") {
   CHECK(names(answer({"COMMAND", "LIST", "FILTERBY", "PATTERN", "OBJECT|*"})) ==
         Strings{"object|encoding", "object|freq", "object|help", "object|idletime", "object|refcount"});
   CHECK(names(answer({"COMMAND", "LIST", "filterby", "aclcat", "BLOCKING"})) ==
-        Strings{"blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin", "wait", "xread",
-                "xreadgroup"});
+        Strings{"blmove", "blmpop", "blpop", "brpop", "brpoplpush", "bzmpop", "bzpopmax", "bzpopmin", "wait", "waitaof",
+                "xread", "xreadgroup"});
   const Strings all = names(answer({"COMMAND", "LIST"}));
   CHECK(all.size() == command_table().size());
   CHECK(std::find(all.begin(), all.end(), "client|list") != all.end());

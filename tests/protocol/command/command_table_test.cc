@@ -211,6 +211,7 @@ TEST_CASE("command_table: our own commands are marked by their version") {
                                                "httl",
                                                "increx",
                                                "msetex",
+                                               "waitaof",
                                                "xackdel",
                                                "xdelex",
                                                "xnack"};
@@ -296,7 +297,7 @@ TEST_CASE("find_command: by name in any case, of containers the subcommand") {
 }
 
 TEST_CASE("find_command: what is not there is not found") {
-  for (const std::string_view name : {"", "nosuch", "ge", "gett", "client|id", "waitaof", "|", "CLIENT|"}) {
+  for (const std::string_view name : {"", "nosuch", "ge", "gett", "client|id", "bgrewriteaof", "|", "CLIENT|"}) {
     CHECK(find_command(Args{name}) == nullptr);
   }
   CHECK(find_command(Args{std::string_view("get\0", 4)}) == nullptr);

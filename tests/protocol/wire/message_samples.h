@@ -62,6 +62,7 @@ void for_each_message(Visit visit, [[maybe_unused]] WireVersion version = kWireV
   visit("Ack", FrameType::ack, Ack{});
   visit("Gap", FrameType::gap, Gap{});
   visit("AckWanted", FrameType::ack_wanted, AckWanted{});
+  if (version >= kGrowthVersion) visit("Synced", FrameType::synced, Synced{});
   visit("CopyPart", FrameType::copy_part, CopyPart{});
   visit("CopyEnd", FrameType::copy_end, CopyEnd{});
   visit("Learn", FrameType::learn, Learn{});

@@ -178,13 +178,29 @@ TEST_CASE("TIME, ROLE, WAIT") {
       rig.ask(conn, "WAITAOF 0 0 0").starts_with("-ERR unknown command 'WAITAOF', with args beginning with: '0' '0'"));
 }
 
+TEST_CASE("WAITAOF: is unknown unless writes wait for syncs, and then counts the logs at once") {
+  Rig rig(kNodeTraits);
+  const ConnId conn = rig.connect();
+  CHECK(rig.ask(conn, "waitaof") ==
+        "-ERR unknown command 'waitaof', with args beginning with: (It needs appendonly yes and appendfsync "
+        "always.)\r\n");
+  rig.transport.version().learn(kGrowthVersion);
+  rig.backend.logs = 3;
+  CHECK(rig.ask(conn, "WAITAOF 1 5 0") == "*2\r\n:1\r\n:2\r\n");
+  CHECK(rig.ask(conn, "WAITAOF 2 0 0") == "-ERR value is out of range, value must between 0 and 1\r\n");
+  CHECK(rig.ask(conn, "WAITAOF a 0 0") == "-ERR value is not an integer or out of range\r\n");
+  CHECK(rig.ask(conn, "WAITAOF 0 0 -1") == "-ERR timeout is negative\r\n");
+  CHECK(rig.ask(conn, "WAITAOF 0 0").starts_with("-ERR wrong number of arguments"));
+  rig.backend.logs = 0;
+  CHECK(rig.ask(conn, "WAITAOF 1 0 0") == "*2\r\n:0\r\n:0\r\n");
+}
+
 TEST_CASE("Commands of Redis that are not here: the error names what there is instead") {
   Rig rig(kNodeTraits);
   const ConnId conn = rig.connect();
   CHECK(rig.ask(conn, "SHUTDOWN NOSAVE") ==
         "-ERR unknown command 'SHUTDOWN', with args beginning with: 'NOSAVE' (Send SIGTERM to stop one process, or "
         "RING SHUTDOWN to stop the whole cluster.)\r\n");
-  CHECK(rig.ask(conn, "waitaof").starts_with("-ERR unknown command 'waitaof', with args beginning with: (No write"));
   CHECK(rig.ask(conn, "REPLICAOF h 1").find("RING COPIES") != std::string::npos);
   CHECK(rig.ask(conn, "CLUSTER FAILOVER")
             .starts_with("-ERR unknown subcommand 'FAILOVER'. Try CLUSTER HELP. (The coordinators decide"));

@@ -31,12 +31,11 @@ TEST_CASE("SettingOverrides.apply: the cluster's choice of the log counts where 
     CHECK(logs_with({{"appendonly", "yes"}, chosen}));
     CHECK_FALSE(logs_with({chosen}));
   }
-  SECTION("appendfsync always gives way, with a warning") {
+  SECTION("appendfsync always stays") {
     REQUIRE(settings.set(Setting::appendfsync, "always").ok());
     CHECK(logs_with({chosen}));
-    CHECK(logs_with({chosen}));
-    CHECK(settings.text(Setting::appendfsync) == "everysec");
-    CHECK(log.warnings.size() == 1);
+    CHECK(settings.text(Setting::appendfsync) == "always");
+    CHECK(log.warnings.empty());
   }
 }
 

@@ -22,8 +22,8 @@ Backups::Backups(World& world, const Hosts& hosts, Notebook& notebook, const Mic
     const RouterClient::Plan plan = {.routers = {{"127.0.0.1", hosts.router_port(0)}},
                                      .think_most = kBackupLedgerThinksMost};
     const auto make = [this, plan, &world_time](Transport& transport, Random& random, Log&) {
-      return std::make_unique<LedgerClient>(ledger_, LedgerClient::Task::write_little, plan, notebook_, world_time,
-                                            transport, random);
+      return std::make_unique<LedgerClient>(ledger_, std::span<Ledger>(), LedgerClient::Task::write_little, plan,
+                                            notebook_, world_time, transport, random);
     };
     const HostId host = world.add_host("ledger", 0, make, 0);
     world.start(host);

@@ -26,11 +26,17 @@ enum class Episode : uint8_t {
   old_disks,        // all disks are put back from a backup
   switched_on,      // the logs are switched off and on while the cluster serves
   moving_keys,      // some chains crash while a new placement rule moves keys
+  cut_in_barrier,   // the power fails while a chain changes, or just when it has changed
+  syncs_switched,   // it fails while appendfsync is switched, or just when CONFIG SET has answered
+  disks_hang,       // it fails when the disks of all nodes have begun to hang, one after the other
 };
+// It and the later ones need `appendfsync always`.
+inline constexpr Episode kFirstEpisodeWithSyncs = Episode::cut_in_barrier;
 
-inline constexpr std::array<std::string_view, 14> kEpisodeNames = {
-    "cut",      "cut-in-start", "cut-in-pass", "cut-in-move", "cut-in-shutdown", "frozen-member", "chain-lost",
-    "bad-disk", "spoilt-disk",  "left-behind", "logs-behind", "old-disks",       "switched-on",   "moving-keys"};
+inline constexpr std::array<std::string_view, 17> kEpisodeNames = {
+    "cut",         "cut-in-start", "cut-in-pass",    "cut-in-move",    "cut-in-shutdown", "frozen-member",
+    "chain-lost",  "bad-disk",     "spoilt-disk",    "left-behind",    "logs-behind",     "old-disks",
+    "switched-on", "moving-keys",  "cut-in-barrier", "syncs-switched", "disks-hang"};
 
 [[nodiscard]] inline std::optional<Episode> episode_named(std::string_view name) {
   const auto index = static_cast<size_t>(std::ranges::find(kEpisodeNames, name) - kEpisodeNames.begin());

@@ -33,6 +33,13 @@ size_t Ledger::note_call(Keys keys, Micros now) {
   return writes_.size() - 1;
 }
 
+// The earlier writes in the value were acknowledged, or have had their own reads.
+void Ledger::note_read(std::string_view value) {
+  if (value.empty()) return;
+  value.remove_suffix(1);
+  writes_.at(parse_uint(value.substr(value.rfind(',') + 1)).value()).was_read = true;
+}
+
 Micros Ledger::longest_wait(Micros from) const {
   Micros longest = 0;
   for (const Write& write : writes_) {
@@ -68,7 +75,9 @@ std::string Ledger::judge_part(const Write& write, size_t key, bool is_there, st
   }
   if (write.lost[key]) return {};
   if (write.loaded[key] && !rollback.is_older) return "had survived a crash, and is missing now";
+  if (rollback.loses_nothing && write.was_read) return "is missing, although a client has read it";
   if (write.acknowledged == kNever) return {};
+  if (rollback.loses_nothing) return "is missing, although it was acknowledged with appendfsync always";
   if (!moment) return "is missing, although none of its slots came from a log";
   if (write.acknowledged < *moment - kMomentSkew)
     return concat("is missing, although the start names the moment ", *moment);
@@ -100,11 +109,13 @@ std::string Ledger::judge(const std::vector<std::string>& values, const Rollback
       if (!wrong.empty()) return violation("in slot ", protocol::slot_of(key(index)), " ", wrong);
     }
     const bool is_half = there.any() && missing.any();
-    const bool may_be_half = write.is_torn || (!rollback.is_of_all && (write.keys & from_logs).any());
+    const bool may_be_half =
+        write.is_torn || (!rollback.is_of_all && !rollback.loses_nothing && (write.keys & from_logs).any());
     if (is_half && !may_be_half) return violation("is there by half");
     if (rollback.is_of_all && first_undone && there.any())
       return violation("has survived without write ", *first_undone);
     write.is_torn = is_half;
+    write.was_read = write.was_read && missing.none();
     // A router that has outlived the crash may have sent the write after the start.
     write.loaded = (write.loaded | (rollback.is_of_all ? from_logs : Keys())) & there;
     if (write.acknowledged == kNever || (missing & ~write.lost).none()) continue;

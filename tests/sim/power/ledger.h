@@ -26,6 +26,8 @@ struct Rollback {
   bool is_of_all = false;
   bool ends_at_moment = false;  // writes that were sent after the moment are not there
   bool is_older = false;        // an operator has accepted logs that do not count
+  // `appendfsync always` has been in force. So each write that was acknowledged or read is there, and none by half.
+  bool loses_nothing = false;
 };
 
 class Ledger {
@@ -44,6 +46,8 @@ class Ledger {
   // Both are about the last write. After an error it may still happen.
   void note_acknowledged(Micros now) { writes_.back().acknowledged = now; }
   void note_error(Micros now) { last_error_at_ = now; }
+  // Another client has read this value of one of the keys.
+  void note_read(std::string_view value);
 
   [[nodiscard]] size_t writes() const { return writes_.size(); }
   [[nodiscard]] Micros last_error_at() const { return last_error_at_; }  // 0 for never
@@ -60,8 +64,9 @@ class Ledger {
     Keys keys;
     Micros called = 0;
     Micros acknowledged = kNever;
-    Keys lost = {};        // an earlier judgement has found it missing there
-    Keys loaded = {};      // it has come from a log there, so it is in the next log from its beginning
+    Keys lost = {};    // an earlier judgement has found it missing there
+    Keys loaded = {};  // it has come from a log there, so it is in the next log from its beginning
+    bool was_read = false;
     bool is_torn = false;  // the loss of some chains has left it by half
   };
 

@@ -12,6 +12,9 @@ constexpr uint64_t kPaddingKeys = 16;
 }  // namespace
 
 void LedgerClient::call() {
+  const bool watches = task_ != Task::read && !watches_.empty() && random_.percent(50);
+  watched_ = watches ? &watches_[random_.below(watches_.size())] : nullptr;
+  if (watches) return send({"GET", watched_->key(random_.percent(50) ? 0 : random_.below(Ledger::kKeys))});
   if (task_ != Task::read) return write();
   set_up({"MULTI"});
   for (size_t index = 0; index < Ledger::kKeys; ++index) set_up({"GET", ledger_.key(index)});
@@ -37,6 +40,7 @@ void LedgerClient::write() {
 void LedgerClient::take_reply(const protocol::ReplyValue& reply) {
   const auto is_error = [](const protocol::ReplyValue& one) { return one.kind == protocol::ReplyValue::Kind::error; };
   if (is_error(reply) || std::ranges::any_of(reply.items, is_error)) return ledger_.note_error(world_time_);
+  if (watched_ != nullptr) return watched_->note_read(reply.text);
   if (task_ != Task::read) return ledger_.note_acknowledged(world_time_);
   for (const protocol::ReplyValue& value : reply.items) values_.emplace_back(value.text);
   stop_calling();

@@ -16,9 +16,13 @@ class LedgerClient final : public RouterClient {
     write_little,  // without the long values, so that only the time makes a node sync its log
     read,          // all its keys at once, until that succeeds
   };
-  LedgerClient(Ledger& ledger, Task task, Plan plan, Notebook& notebook, const Micros& world_time, Transport& transport,
-               Random& random)
-      : RouterClient(std::move(plan), notebook, world_time, transport, random), ledger_(ledger), task_(task) {}
+  // Between its writes, the client reads the keys of the ledgers that it `watches`.
+  LedgerClient(Ledger& ledger, std::span<Ledger> watches, Task task, Plan plan, Notebook& notebook,
+               const Micros& world_time, Transport& transport, Random& random)
+      : RouterClient(std::move(plan), notebook, world_time, transport, random),
+        ledger_(ledger),
+        watches_(watches),
+        task_(task) {}
 
   [[nodiscard]] const std::vector<std::string>& values() const { return values_; }  // empty until it has read them
 
@@ -30,6 +34,8 @@ class LedgerClient final : public RouterClient {
   void write();
 
   Ledger& ledger_;
+  const std::span<Ledger> watches_;
+  Ledger* watched_ = nullptr;  // by the present call
   const Task task_;
   std::vector<std::string> values_;
 };

@@ -68,10 +68,10 @@ void PowerCuts::add_clients(bool may_move_ledgers) {
     ledgers_.emplace_back(i, !may_move_ledgers);
     const RouterClient::Plan plan = {.id = i,
                                      .routers = {{"127.0.0.1", hosts_.router_port(i % hosts_.routers().size())}},
-                                     .think_most = kLedgerThinksMost};
+                                     .think_most = syncs() ? kLedgerThinksMost / 4 : kLedgerThinksMost};
     const auto factory = [this, plan](Transport& transport, Random& random, Log&) {
-      return std::make_unique<LedgerClient>(ledgers_[plan.id], task_, plan, cluster_.notebook_, cluster_.world_time_,
-                                            transport, random);
+      return std::make_unique<LedgerClient>(ledgers_[plan.id], syncs() ? ledgers_ : std::span<Ledger>(), task_, plan,
+                                            cluster_.notebook_, cluster_.world_time_, transport, random);
     };
     ledger_clients_.push_back(
         world_.add_host(concat("ledger", i), static_cast<uint16_t>(kLedgerPorts + i), factory, 0));
@@ -92,8 +92,8 @@ void PowerCuts::add_clients(bool may_move_ledgers) {
 RunReport PowerCuts::run() {
   const std::optional<Episode> chosen = cluster_.plan_.episode;
   std::vector<Episode> episodes(chosen ? 1 : kEpisodesPerRun);
-  for (Episode& episode : episodes)
-    episode = chosen ? *chosen : static_cast<Episode>(random_.below(kEpisodeNames.size()));
+  const size_t kinds = syncs() ? kEpisodeNames.size() : static_cast<size_t>(kFirstEpisodeWithSyncs);
+  for (Episode& episode : episodes) episode = chosen ? *chosen : static_cast<Episode>(random_.below(kinds));
   add_clients(cluster_.notebook_.keys_move && std::ranges::none_of(episodes, may_halve_transactions));
   try {
     for (const Episode episode : episodes) play(episode);
@@ -127,7 +127,7 @@ void PowerCuts::cut_at_rest() {
   cluster_.duties_.leave_lost_slots(true);
   for (HostId client = servers().back() + 1; client < hosts_.end(); ++client) world_.kill(client);
   try {
-    wait(kWholeWithin, "all is quiet, and a log does not count", [this] { return all_logs_are(LogState::counts); });
+    wait(kWholeWithin, "all is quiet, and a log does not count", [this] { return all_logs_count(); });
     run_for(up_to(2 * kSecond));
     crash_all();
     start_again();
@@ -142,17 +142,32 @@ void PowerCuts::cut_at_rest() {
 // ---- the episodes --------------------------------------------------------------------------------------------------
 
 void PowerCuts::play(Episode episode) {
-  static constexpr std::array<void (PowerCuts::*)(), kEpisodeNames.size()> kPlays = {
-      &PowerCuts::cut,         &PowerCuts::cut_in_start,    &PowerCuts::cut_in_pass,
-      &PowerCuts::cut_in_move, &PowerCuts::cut_in_shutdown, &PowerCuts::frozen_member,
-      &PowerCuts::chain_lost,  &PowerCuts::bad_disk,        &PowerCuts::spoilt_disk,
-      &PowerCuts::left_behind, &PowerCuts::logs_behind,     &PowerCuts::old_disks,
-      &PowerCuts::switched_on, &PowerCuts::moving_keys};
+  static constexpr std::array<void (PowerCuts::*)(), kEpisodeNames.size()> kPlays = {&PowerCuts::cut,
+                                                                                     &PowerCuts::cut_in_start,
+                                                                                     &PowerCuts::cut_in_pass,
+                                                                                     &PowerCuts::cut_in_move,
+                                                                                     &PowerCuts::cut_in_shutdown,
+                                                                                     &PowerCuts::frozen_member,
+                                                                                     &PowerCuts::chain_lost,
+                                                                                     &PowerCuts::bad_disk,
+                                                                                     &PowerCuts::spoilt_disk,
+                                                                                     &PowerCuts::left_behind,
+                                                                                     &PowerCuts::logs_behind,
+                                                                                     &PowerCuts::old_disks,
+                                                                                     &PowerCuts::switched_on,
+                                                                                     &PowerCuts::moving_keys,
+                                                                                     &PowerCuts::cut_in_barrier,
+                                                                                     &PowerCuts::syncs_switched,
+                                                                                     &PowerCuts::disks_hang};
   const auto index = static_cast<size_t>(episode);
   episode_name_ = kEpisodeNames[index];
   world_.say("episode", episode_name_);
   task_ = LedgerClient::Task::write;
-  rollback_ = {.moment_of = nullptr, .kept_before = kNever, .is_of_all = true, .ends_at_moment = true};
+  rollback_ = {.moment_of = nullptr, .kept_before = kNever, .is_of_all = true, .ends_at_moment = !syncs()};
+  if (syncs()) {  // With unequal disks, some logs lack the last records.
+    rollback_.loses_nothing = true;
+    for (const HostId node : hosts_.nodes()) hosts_.set_disk_time(node, kDiskJobTakes << random_.below(6));
+  }
   // A switch moves the ledgers in spite of their tags.
   const bool pauses_switches = cluster_.plan_.switches && may_halve_transactions(episode);
   if (pauses_switches) {
@@ -314,7 +329,7 @@ void PowerCuts::bad_disk() {
   if (catches_up) make_whole();
   run_for(up_to(2 * kSecond));
   for (const Ledger& ledger : ledgers_) {
-    if (ledger.last_error_at() >= began_at || ledger.longest_wait(began_at) > kDiskPauseMost)
+    if (ledger.last_error_at() >= began_at || ledger.longest_wait(began_at) > (syncs() ? kSecond : kDiskPauseMost))
       fail("one bad disk has cost a client more than a pause");
   }
   crash(servers(), kSameMoment);
@@ -378,7 +393,7 @@ void PowerCuts::switched_on() {
   write_for(0, 2 * kSecond);
   order({"CONFIG", "SET", "appendonly", "no"}, [this] { return all_logs_are(LogState::off); });
   run_for(up_to(2 * kSecond));
-  order({"CONFIG", "SET", "appendonly", "yes"}, [this] { return all_logs_are(LogState::counts); });
+  order({"CONFIG", "SET", "appendonly", "yes"}, [this] { return all_logs_count(); });
   run_for(up_to(kSecond));
   crash_all();
   recover();
@@ -412,7 +427,11 @@ void PowerCuts::crash(std::vector<HostId> hosts, Micros spread) {
   stop_clients();
 }
 
-void PowerCuts::crash_all() { crash(servers(), random_.percent(50) ? kSameMoment : kALittleApart); }
+void PowerCuts::crash_all() {
+  if (rollback_.loses_nothing && ring() != nullptr && cluster_.all_served() && random_.percent(40))
+    return crash_and_lose_disks();
+  crash(servers(), random_.percent(50) ? kSameMoment : kALittleApart);
+}
 
 void PowerCuts::start_again() {
   for (const HostId node : hosts_.nodes()) hosts_.stall_disk(node, 0);
@@ -436,6 +455,7 @@ void PowerCuts::stand_still(const Disks& good_disks, bool has_older) {
   if (std::ranges::any_of(hosts_.nodes(), serves)) fail("no log counts, and slots are served");
   if (good_disks.empty() || (hosts_.nodes().size() == 3 && random_.percent(50) && has_older)) {
     rollback_.is_older = true;
+    rollback_.loses_nothing = rollback_.loses_nothing && good_disks.empty();  // all logs have failed together
     rollback_.is_of_all = rollback_.ends_at_moment = false;
     order({"RING", "SERVE-OLDER"}, [this] { return cluster_.all_served(); });
     return read_and_judge();
@@ -467,7 +487,8 @@ void PowerCuts::read_and_judge() {
     if (!wrong.empty()) fail(wrong);
   }
   for (const auto& [slot, moment] : cluster_.loads_.loads()) {
-    if (!rollback_.is_older && world_.now() - (wall - moment) * kMicrosPerMilli < rollback_.kept_before)
+    if (rollback_.is_older || rollback_.loses_nothing) continue;
+    if (world_.now() - (wall - moment) * kMicrosPerMilli < rollback_.kept_before)
       fail(concat("the start names a moment more than five seconds before the crash: ", moment));
   }
   cluster_.loads_.forget_loads();
@@ -567,7 +588,7 @@ bool PowerCuts::is_whole() const {
     return range.chain.size() == 3 && range.next_epoch == 0 && std::ranges::all_of(range.chain, runs);
   };
   return ring() != nullptr && std::ranges::all_of(ring()->ranges(), has_all_copies) && cluster_.all_in_place() &&
-         all_logs_are(LogState::counts);
+         all_logs_count();
 }
 
 std::vector<HostId> PowerCuts::servers() const { return hosts_.servers(); }

@@ -48,6 +48,13 @@ class PowerCuts final : private Duties {
   void switched_on();
   void moving_keys();
   class KeyMove;  // the steps of that episode
+  // In complete_logs.cc, like the next two steps.
+  void cut_in_barrier();
+  void syncs_switched();
+  void disks_hang();
+  void order_syncs();
+  // All hosts crash at the same moment. Some disks are lost too, but no chain loses its last complete log.
+  void crash_and_lose_disks();
 
   // ---- their steps
   void start_writing();
@@ -77,6 +84,10 @@ class PowerCuts final : private Duties {
   [[nodiscard]] const coordinator::RingState* ring() const;       // the leader's; nullptr without a leader
   [[nodiscard]] protocol::LogState log_state(HostId node) const;  // as the node's own cluster map has it
   [[nodiscard]] bool all_logs_are(protocol::LogState state) const;
+  [[nodiscard]] bool syncs() const { return hosts_.shape().syncs; }
+  [[nodiscard]] bool all_logs_count() const {
+    return all_logs_are(syncs() ? protocol::LogState::complete : protocol::LogState::counts);
+  }
   [[nodiscard]] bool is_whole() const;
   [[nodiscard]] std::vector<HostId> servers() const;  // coordinators, nodes and routers
   [[nodiscard]] HostId any_member();                  // a node that has a slot of a ledger
