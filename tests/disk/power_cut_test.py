@@ -1,9 +1,11 @@
 """With `appendonly yes`, the data survives when all processes are killed at once."""
 
+import copy
+import subprocess
 import time
 import unittest
 
-from harness import wait_for
+from harness import BINARY, wait_for
 from log_files import files_of
 from logged_cluster import PATIENCE_SECONDS, LoggedCluster, run_side_by_side
 from loss_test import said
@@ -58,6 +60,30 @@ class PowerCut(unittest.TestCase):
         """[crash-kept] [one-cut] [logs-together]"""
         with LoggedCluster(5) as cluster:
             self.cut_twice(cluster)
+
+    def test_with_appendfsync_always_five_nodes_lose_no_write_and_neither_does_an_import(self):
+        """[logs-are-complete] [always-agreed]"""
+        tellers = [Teller(f"teller{number}") for number in range(4)]
+        with LoggedCluster(5, appendonly="no") as cluster, LoggedCluster(1, appendonly="no") as other:
+            with cluster.client() as client:
+                self.assertIn("unknown command", str(client.pipeline([("WAITAOF", 1, 2, 0)])[0]))
+                client.call("CONFIG", "SET", "appendonly", "yes", "appendfsync", "always")
+                self.assertEqual(client.pipeline([("SET", "key", "v"), ("WAITAOF", 1, 2, 0)])[1], [1, 2])
+            self.assertIn("appendfsync always: writes wait for the disks", cluster.command("status").stdout)
+            for teller in tellers:
+                teller.start(cluster.client)
+            wait_for("some steps", lambda: all(teller.steps > 20 or teller.errors for teller in tellers),
+                     PATIENCE_SECONDS)
+            cluster.cut_power()
+            for teller in tellers:
+                teller.stop()
+            self.assertEqual([error for teller in tellers for error in teller.errors], [])
+            subprocess.run([BINARY, "import", cluster.directory, "--port", str(other.port)], check=True)
+            cluster.start(PATIENCE_SECONDS)
+            for where in other, cluster:
+                with where.client() as client:
+                    self.assertEqual([copy.copy(teller).check(client, teller.steps) for teller in tellers], [[]] * 4)
+            self.assertIsNone(cluster.status().get("went_back"))
 
     def test_the_log_is_switched_on_and_off_while_the_cluster_serves(self):
         """[log-behind] [log-of-a-process]"""

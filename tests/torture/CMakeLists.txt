@@ -6,6 +6,13 @@ add_test(NAME "torture" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --rounds 1 --
 # It runs alone because it judges how long clients wait and which nodes lose their places, while its own clients already
 # keep all cores busy.
 set_tests_properties("torture" PROPERTIES TIMEOUT 600 RUN_SERIAL ON ENVIRONMENT "${environment}")
+add_library(synced_sizes MODULE synced_sizes.cc)
+add_dependencies(judge_histories synced_sizes)
+list(APPEND environment "SYNCED_SIZES_LIBRARY=$<TARGET_FILE:synced_sizes>")
+add_test(NAME "torture: power cuts with appendfsync always" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh
+  --power-cuts --always --kinds repair --rounds 2 --seed 1 --keys 5000)
+set_tests_properties("torture: power cuts with appendfsync always" PROPERTIES TIMEOUT 600 ENVIRONMENT "${environment}")
+chainring_test_needs("torture: power cuts with appendfsync always" EXTENDED PACKAGES iproute2 iptables strace)
 add_test(NAME "torture: power cuts"
   COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --power-cuts --kinds start --rounds 1 --seed 1 --keys 5000)
 # It runs alone because it judges how many seconds of writes are lost.

@@ -2,9 +2,15 @@
 
 After each cut the cluster must serve again by itself. Its data must be as it was at one moment, at most five seconds
 earlier, and the status must name that moment [crash-kept]. No transaction may be there by half [one-cut].
+
+With --always, each cut also drops what the logs have not synced, and no acknowledged write may be lost
+[logs-are-complete].
 """
 
+import contextlib
 import itertools
+import os
+import pathlib
 import random
 import signal
 import threading
@@ -15,7 +21,7 @@ import sharding
 from audit import base_keys, fill, told_by_nodes
 from harness import RedisError, wait_for
 from network import Network
-from processes import Cluster, Disk
+from processes import Cluster, Disk, slow_syncs
 from transfers import Teller
 
 HOSTS = 4
@@ -27,6 +33,21 @@ NODE_DISK_BYTES = 2 << 30  # in memory, so that other work on the machine cannot
 # A failover is not the subject here. The small logs make passes follow each other.
 SETTINGS = ("--appendonly", "yes", "--auto-aof-rewrite-min-size", "1mb", "--lease-ms", "2000",
             "--request-timeout-ms", "10000")
+
+
+def add_options(group):
+    return [group.add_argument("--always", action="store_true", help="set appendfsync always, and drop unsynced bytes")]
+
+
+def drop_unsynced(directory):
+    """Returns how many bytes the logs have lost. See synced_sizes.cc."""
+    dropped = 0
+    for log in pathlib.Path(directory).rglob("*.aof"):
+        record = log.with_name(log.name + ".synced")
+        synced = record.stat().st_size if record.exists() else 0
+        dropped += log.stat().st_size - synced
+        os.truncate(log, synced)
+    return dropped
 
 
 def in_service(run):
@@ -67,6 +88,8 @@ def in_start(run):
     def has_begun():  # Before that, the leader only waits for the old leases to expire.
         status = run.cluster.status() or {}
         is_over = (status.get("went_back") or {}).get("moment_ms", run.named_moment) != run.named_moment
+        if run.options.always and status:  # Such a start names no moment.
+            is_over = status["slots"]["served"] > 0 and all(one["renewed"] for one in status["members"])
         return is_over or (status.get("log_wait") or {}).get("state") in ("reading", "loading")
     run.pause(0.2, 2)
     run.cut_power()
@@ -87,11 +110,14 @@ class PowerCuts:
         self.random = random.Random(options.seed)
         hosts = Network(HOSTS).hosts
         self.cluster = Cluster(hosts, directory, routers=(hosts[0], hosts[3]), small_disks=True, initial_nodes=HOSTS,
-                               settings=SETTINGS)
+                               settings=(*SETTINGS, *(("--appendfsync", "always") if options.always else ())))
         if options.router_inside:
             self.cluster.put_routers_inside()
         for node in self.cluster.role("node"):
             self.cluster.disks[node.name] = Disk(node.directory, NODE_DISK_BYTES)
+            if options.always:
+                node.variables["LD_PRELOAD"] = os.environ["SYNCED_SIZES_LIBRARY"]
+        self.dropped_bytes = 0
         self.tellers = [Teller(f"teller{number}") for number in range(TELLERS)]
         self.stopping = threading.Event()
         self.cut_at = None  # the wall-clock time of the first cut since the cluster last served
@@ -115,6 +141,7 @@ class PowerCuts:
 
     def tell_all(self):
         print(f"{len(self.losses)} power cuts, {sum(teller.steps for teller in self.tellers)} transactions kept, "
+              f"{self.dropped_bytes} unsynced bytes dropped, "
               f"longest loss {max(self.losses, default=0):.1f} s, violations: {len(self.violations)}", flush=True)
 
     def violate(self, what):
@@ -152,18 +179,23 @@ class PowerCuts:
             member.kill(0)
             if member.process.returncode not in (0, -signal.SIGKILL):
                 self.violate(f"{member.name} ended by itself: {member.last_words()} ({member.log})")
+        if self.options.always:
+            self.dropped_bytes += sum(drop_unsynced(node.directory) for node in self.cluster.role("node"))
 
     def incident(self, kind):
         for teller, router in zip(self.tellers, itertools.cycle(self.cluster.role("router"))):
             teller.start(lambda router=router: router.client(PATIENCE_SECONDS))
         # An earlier cut would be allowed to lose the keys that never change.
-        safe_at = self.filled_at + LOSS_SECONDS_MAX
+        safe_at = self.filled_at + (0 if self.options.always else LOSS_SECONDS_MAX)
         wait_for("a step of each client", lambda: all(teller.errors or teller.times and teller.times[-1] > safe_at
                                                       for teller in self.tellers), PATIENCE_SECONDS)
         if self.options.switches:
             print(sharding.switch(self.cluster, self.options), flush=True)
-        KINDS[kind](self)
-        self.cut_power()
+        with contextlib.ExitStack() as delays:
+            for node in self.cluster.role("node") if self.options.always else ():  # so that a cut finds unsynced bytes
+                delays.enter_context(slow_syncs([node], self.random.randint(1, 8)))
+            KINDS[kind](self)
+            self.cut_power()
         for teller in self.tellers:
             teller.stop()
             if teller.errors and kind != "shutdown":
@@ -185,7 +217,11 @@ class PowerCuts:
         kept_until = self.cut_at - LOSS_SECONDS_MAX
         status = wait_for("a status", self.cluster.status, PATIENCE_SECONDS)
         moment = (status.get("went_back") or {}).get("moment_ms")
-        if moment != self.named_moment:
+        if self.options.always:
+            kept_until = time.time()
+            if moment is not None:
+                self.violate(f"the status says that the data went back: {status['went_back']['text']}")
+        elif moment != self.named_moment:
             self.named_moment = moment
             if moment / 1000 < kept_until:
                 self.violate(f"the named moment is {self.cut_at - moment / 1000:.1f} s before the cut")

@@ -113,6 +113,7 @@ class Member(Server):
     def __init__(self, name, role, host, directory, options):
         self.role, port = role, PORTS[role]
         self.inner = None  # the InnerRouter of a node
+        self.variables = {}  # further ones of its environment
         super().__init__(name, host, port, directory, lambda own: [
             BINARY, role, "--name", name, "--bind", host.address, "--port", str(port), "--dir", own, *options])
 
@@ -132,7 +133,8 @@ class Member(Server):
             self.set_option(name, value)
 
     def start(self, **more):
-        super().start(env={**os.environ, **SECRETS, **(self.inner.environment() if self.inner else {})}, **more)
+        of_inner = self.inner.environment() if self.inner else {}
+        super().start(env={**os.environ, **SECRETS, **self.variables, **of_inner}, **more)
 
     def client(self, timeout=ANSWER_SECONDS):
         return Client(self.port, timeout, self.host.address, password=PASSWORD)

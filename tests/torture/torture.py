@@ -367,11 +367,12 @@ def parse_options():
                         help="write the table to this file as well, for tests/README.md")
     parser.add_argument("--keep", action="store_true", help="keep logs and histories in any case")
     of_modes = {name: module.add_options(parser.add_argument_group(f"options of --{name}"))
-                for name, module in (("sick", sickness), ("operator", operations), ("greedy", greedy))}
+                for name, module in (("sick", sickness), ("operator", operations), ("greedy", greedy),
+                                     ("power-cuts", power_cuts))}
     options = parser.parse_args()
     for name, of_mode in of_modes.items():
         for option in of_mode:
-            if not getattr(options, name) and getattr(options, option.dest) != option.default:
+            if not getattr(options, name.replace("-", "_")) and getattr(options, option.dest) != option.default:
                 parser.error(f"{option.option_strings[0]} needs --{name}")
     if min(options.workers, options.ballast_mb, options.copy_seconds, options.data_mb, options.mbit) < 1:
         parser.error("--workers, --ballast-mb, --copy-seconds, --data-mb and --mbit must be at least 1")
