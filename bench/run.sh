@@ -23,6 +23,7 @@
 # ./dev bench disk [--keys N]: import, backup under load, orderly stop and start, beside redis-server.
 # ./dev bench backup [--megabytes N]: what a backup costs in throughput, latency, memory and CPU time, beside BGSAVE.
 # ./dev bench persistence [PART...]: writes and rewrites with appendonly yes, beside Valkey.
+# ./dev bench durable [--rounds N]: writes with appendfsync always, beside Redis with and without replicas, and etcd.
 # ./dev bench recovery [--megabytes N...] [--program PATH]: restarts, a repair and a crash of all nodes, beside Redis.
 # ./dev bench security [PART...] [--before PROGRAM]: what users and TLS cost, beside what they cost in Valkey.
 # ./dev bench reconnects [--clients N]: whether a node keeps its lease while 10,000 TLS clients connect at once.
@@ -80,7 +81,7 @@ if [[ ${1:-} == messages ]]; then
   cmake --build build/release --target messages >&2
   export MESSAGES_BINARY=$PWD/build/release/bench/load/messages
 fi
-if [[ ${1:-} == locks && -z ${LOCK_PAIRS_BINARY:-} ]]; then
+if [[ ${1:-} =~ ^(locks|durable)$ && -z ${LOCK_PAIRS_BINARY:-} ]]; then
   cmake --build build/release --target lock_pairs slow_sync >&2
   export LOCK_PAIRS_BINARY=$PWD/build/release/bench/load/lock_pairs
 fi
@@ -105,6 +106,6 @@ if [[ ${1:-} == count && -z ${COPIED_BYTES_LIBRARY:-} ]]; then
   export COPIED_BYTES_LIBRARY=$PWD/build/release/bench/load/libcopied_bytes.so
 fi
 case ${1:-} in
-  count | nodes | reads | disk | backup | persistence | move_keys) exec python3 "bench/$1.py" "${@:2}" ;;
+  count | nodes | reads | disk | backup | persistence | durable | move_keys) exec python3 "bench/$1.py" "${@:2}" ;;
 esac
 exec python3 bench/speed.py "$@"
