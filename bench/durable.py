@@ -123,7 +123,8 @@ def main() -> None:
         parser.error("--write needs etcd")
     enter_private_network()
     conditions = f"Rounds: {options.rounds}. {servers.conditions([peer], *([etcd.name] if etcd else []))}"
-    sync = f"One sync takes {number(sync_microseconds(1))} us, and three at once take {number(sync_microseconds(3))} us."
+    sync = (f"One sync takes {number(sync_microseconds(1))} us, "
+            f"and three at once take {number(sync_microseconds(3))} us.")
     with contextlib.ExitStack() as stack:
         sides, ours = start_sides(stack, peer, etcd)
         part = with_legend(compare(sides, options), f"{sync} {during_passes(ours, options)} {conditions}")

@@ -92,7 +92,7 @@ Micros AppendLog::sync_patience() const {
   return std::min(view_.lease.length(), kSyncPatience);
 }
 
-bool AppendLog::is_late() const {
+[[gnu::always_inline]] inline bool AppendLog::is_late() const {
   return writer_ && writer_->syncing_since() != kNever && view_.now.mono - writer_->syncing_since() >= sync_patience();
 }
 
@@ -265,7 +265,7 @@ void AppendLog::check_state() {
     completes_at_ = 0;
     if (report_.state != LogState::behind)
       change_to(LogState::behind, concat("a sync has taken more than ", sync_patience() / kMicrosPerMilli, " ms"));
-  } else if (is_writing()) {
+  } else if (is_writing() && (report_.state != LogState::counts || completes_at_ != 0 || should_be_complete())) {
     begin_to_count();
   }
 }
@@ -485,7 +485,7 @@ Micros AppendLog::next_tick() const {
   const bool polls = is_closing() || brakes_ || awaited_ != 0 || writer_->is_removing();
   Micros next = std::min(flush_at_, polls ? now + BackgroundDisk::kPollInterval : kNever);
   if (is_writing() && copier_->has_work()) next = std::min(next, std::max(now, copy_at_));
-  if (const uint64_t awaited = store_.chains().holds().awaited(); awaited != 0) {
+  if (const uint64_t awaited = holds_records() ? store_.chains().holds().awaited() : 0; awaited != 0) {
     if (awaited <= writer_->synced() || !awaits_syncs()) return now;
     const Micros since = writer_->syncing_since();
     if (since != kNever && since + sync_patience() > now) next = std::min(next, since + sync_patience());
