@@ -24,6 +24,13 @@ constexpr char kOnlyOnePart[] =
     "it is only one part of an append-only directory, so the data would be incomplete or outdated; import the whole "
     "directory";
 
+bool is_selected(const engine::RdbRecord& record, const KeySelection& selection) {
+  using Kind = engine::RdbRecord::Kind;
+  if (record.kind == Kind::key || record.kind == Kind::field_deadlines || record.kind == Kind::unsupported)
+    return selection.has(record.db, record.key);
+  return record.kind != Kind::function || selection.is_all();
+}
+
 }  // namespace
 
 Result<RdbEnd> read_records(const ImportFile& file, const engine::RdbSource& source, bool payloads,
@@ -31,10 +38,19 @@ Result<RdbEnd> read_records(const ImportFile& file, const engine::RdbSource& sou
   using Kind = engine::RdbRecord::Kind;
   engine::RdbFileReader reader(source, {.payloads = payloads, .allows_trailing_bytes = true});
   const engine::RdbRecord& record = reader.record();
+  std::optional<engine::RdbRecord> protection;  // it stands before its key
   for (bool wanted = true;;) {
     if (Status read = reader.next(); !read.ok()) return in_file(file.input.path, read);
     if (record.kind == Kind::slot) wanted = !file.left_out[record.slot];
     if (!wanted && record.kind != Kind::end) continue;
+    if (record.kind == Kind::aux && record.key == engine::kAuxProtected) {
+      protection.emplace().kind = Kind::aux;
+      protection->key = record.key;
+      continue;
+    }
+    const std::optional<engine::RdbRecord> mark = std::exchange(protection, std::nullopt);
+    if (!is_selected(record, file.selection)) continue;
+    if (Status taken = mark ? take(*mark) : Status(); !taken.ok()) return taken;
     if (Status taken = take(record); !taken.ok()) return taken;
     if (record.kind == Kind::end)
       return RdbEnd{reader.offset(), std::string(reader.trailing_bytes()), reader.version()};
@@ -49,6 +65,7 @@ Status FileSurvey::read(const engine::RdbSource& source) {
   if (role_ == FileRole::alone && !file.input.copy && is_part_of_append_only_directory(file.input.path)) {
     return fault(ErrorCode::invalid_argument, kOnlyOnePart);
   }
+  file.selection = checks_.selection;
   Result<std::string> first = source();
   if (!first) return in_file(file.input.path, first.status());
   has_commands = role_ == FileRole::part || role_ == FileRole::last_part;
@@ -78,6 +95,11 @@ Status FileSurvey::read_after_rdb(RdbEnd end, const engine::RdbSource& source) {
 }
 
 Status FileSurvey::read_commands(RdbEnd begin, const engine::RdbSource& source) {
+  if (!checks_.selection.is_all()) {
+    return fault(ErrorCode::invalid_argument,
+                 "it has commands, which may read keys that --db and --match leave out; import it into an empty "
+                 "cluster, export that, and select from the backup");
+  }
   has_commands = true;
   CommandReader reader(begin.offset);
   for (std::string bytes = std::move(begin.bytes_after); !bytes.empty();) {
@@ -123,7 +145,8 @@ Status FileSurvey::take_key(const engine::RdbRecord& record) {
                         ", but the highest database of Chainring is ", engine::kDatabaseCount - 1));
   }
   if (record.first) ++keys;
-  if (record.first && record.deadline > checks_.now && checks_.locks.has(record.key) && !checks_.locks.fits(record)) {
+  const bool is_lock = record.first && checks_.selection.is_all() && checks_.locks.has(record.key);
+  if (is_lock && record.deadline > checks_.now && !checks_.locks.fits(record)) {
     if (!checks_.skip_unsupported) return in_file(file.input.path, checks_.locks.too_large(record.key));
     checks_.on_skipped(concat("skipping the key ", quoted_name(record.key), " in database ", record.db,
                               ", which is too large for a lock"));

@@ -17,7 +17,7 @@ struct RdbEnd {
   std::string bytes_after;  // as far as they have been taken from the source
   engine::RdbVersion version = {};
 };
-// Gives `take` the records of the RDB data with which the source begins, except those of the slots that are left out.
+// Gives `take` the selected records of the RDB data with which the source begins, except for slots that are left out.
 [[nodiscard]] Result<RdbEnd> read_records(const ImportFile& file, const engine::RdbSource& source, bool payloads,
                                           const TakeRecord& take);
 

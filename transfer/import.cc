@@ -25,18 +25,27 @@ namespace {
 constexpr uint64_t kNoteEveryKeys = 10'000;
 constexpr Micros kNoteEvery = 100 * kMicrosPerMilli;
 
-Result<ImportPosition> find_start(ImportTarget& target, const ImportPlan& plan, bool replace) {
-  const Result<uint64_t> present = target.key_count();
-  if (!present) return present.status();
+Result<ImportPosition> find_start(ImportTarget& target, const ImportPlan& plan, const ImportCommand& command) {
   const Result<client::RedisReply> progress = target.router().command({"GET", std::string(kImportProgressKey)});
   if (!progress) return progress.status();
   const std::optional<ImportPosition> position = parse_import_progress(progress->text, plan.fingerprint);
+  if (!position && command.replace && !command.selection.is_all()) return ImportPosition();
+  Result<uint64_t> present = command.selection.is_all() ? target.key_count()
+                                                        : target.key_count(command.selection, kImportProgressKey,
+                                                                           position ? position->lasting : 0);
+  if (!present) return present.status();
+  if (position && !command.selection.is_all()) ++*present;  // as the count of all keys has the note
   if (position && position->keys <= plan.keys && *present > position->lasting) {
     console::print_now(concat("resuming after ", position->keys, " of ", quantity_text(plan.keys, "key"), '\n'));
     return *position;
   }
   if (position) console::print_now("starting over: keys of the interrupted import are gone\n");
-  if (position || replace || *present == 0) return ImportPosition();
+  if (position || command.replace || *present == 0) return ImportPosition();
+  if (!command.selection.is_all()) {
+    return Status(ErrorCode::already_exists,
+                  "the cluster has keys that --db and --match select; delete them, or add --replace to overwrite keys "
+                  "of the same names");
+  }
   return Status(ErrorCode::already_exists,
                 concat("the cluster has ", quantity_text(*present, "key"),
                        progress->text.empty() ? "" : ", and an import of other files was interrupted",
@@ -45,13 +54,15 @@ Result<ImportPosition> find_start(ImportTarget& target, const ImportPlan& plan, 
 
 Result<ImportOptions> prepare_import(ImportTarget& target, const ImportPlan& plan, const ImportCommand& command) {
   if (Status flushed = command.flush ? target.flush() : Status(); !flushed.ok()) return flushed;
-  const Result<ImportPosition> from = find_start(target, plan, command.replace);
+  const Result<ImportPosition> from = find_start(target, plan, command);
   if (!from) return from.status();
   if (Status restored = restore_config(target, plan); !restored.ok()) return restored;
   const Result<Millis> now = target.time();
   if (!now) return now.status();
   if (Status raised = target.raise_tokens(plan.token_bound); !raised.ok()) return raised;
-  return ImportOptions{plan.fingerprint, *from, target.locks(), *now, command.replace, command.skip_unsupported};
+  ImportOptions options{plan.fingerprint, *from, target.locks(), *now, command.replace, command.skip_unsupported};
+  options.skips_locks = !command.selection.is_all();
+  return options;
 }
 
 // The writing part of an import of RDB files.
@@ -148,6 +159,7 @@ Status import_files(ImportTarget& target, const ImportCommand& command) {
   const Micros begun = io::read_mono();
   const Result<ImportPlan> plan = target.plan(command.skip_unsupported, [&](ImportChecks checks) {
     checks.keeps_config = command.keep_config;
+    checks.selection = command.selection;
     return plan_import(command.paths, checks);
   });
   if (!plan) return plan.status();
@@ -264,6 +276,17 @@ console::CommandParser define_import(console::CommandBuilder app) {
       app.add_flag("--flush", given->command.flush, "Delete all keys, locks and functions of the cluster first.");
   app.add_flag("--replace", given->command.replace,
                "Import RDB files into a cluster that has keys, and overwrite keys and functions of the same names.")
+      .excludes(flush)
+      .excludes(from);
+  app.add_option("--db", given->command.selection.db,
+                 "Restore only the keys of this database, and leave the rest of the cluster alone.")
+      .type_name("NUMBER")
+      .range(0, int{engine::kDatabaseCount} - 1)
+      .excludes(flush)
+      .excludes(from);
+  app.add_option("--match", given->command.selection.pattern,
+                 "Restore only the keys that match this pattern of SCAN, and leave the rest of the cluster alone.")
+      .type_name("PATTERN")
       .excludes(flush)
       .excludes(from);
   app.add_flag("--keep-config", given->command.keep_config,

@@ -12,6 +12,7 @@
 
 #include "client/find_cluster.h"
 #include "console/command.h"
+#include "transfer/key_selection.h"
 
 namespace chainring::transfer {
 
@@ -21,6 +22,7 @@ struct ImportCommand : client::ClusterOptions {
   std::optional<client::RedisEndpoint> from;  // a running server
   bool replace = false;                       // the cluster may have keys
   bool flush = false;                         // empty the cluster first
+  KeySelection selection;                     // only with `paths`, and without `flush`
   bool skip_unsupported = false;
   bool keep_config = false;  // do not apply the rules, settings and scripts of a backup
   bool cut_over = false;     // do not ask before the old server is closed

@@ -43,6 +43,8 @@ class ImportPlanner {
  public:
   explicit ImportPlanner(ImportChecks checks) : checks_(std::move(checks)) {
     plan_.keeps_config = checks_.keeps_config;
+    if (const auto& [db, pattern] = checks_.selection; db || pattern)
+      plan_.fingerprint = std::hash<std::string>()(concat(db.value_or(-1), ' ', pattern.value_or("*")));
   }
 
   Status add_paths(const std::vector<std::string>& paths) {
@@ -95,6 +97,8 @@ class ImportPlanner {
   }
 
   ImportPlan finish() && {
+    if (!checks_.selection.is_all() && plan_.keys == 0)
+      plan_.warnings.emplace_back("no key in the files is selected by --db and --match");
     warn_of(noted_, "that may contain only a part of a transaction");
     return std::move(plan_);
   }
@@ -124,10 +128,11 @@ class ImportPlanner {
     if (!found || !found->has_value()) return found.status();
     const engine::BackupConfig& config = **found;
     plan_.notes.push_back(concat(printable(input.path), ": ", consistency_text(config)));
-    return config.is_point_in_time.has_value() ? add_config(config) : Status();
+    return config.is_point_in_time.has_value() && checks_.selection.is_all() ? add_config(config) : Status();
   }
 
   Status add_nodes_config() {
+    if (!checks_.selection.is_all()) return {};
     if (const auto config = config_of_map_files(map_files_, cluster_id_)) return add_config(*config);
     plan_.notes.emplace_back(
         "the directories have no cluster map, so no lock patterns, placement rules or settings are restored");

@@ -18,6 +18,7 @@
 #include "transfer/import_locks.h"
 #include "transfer/input/command_reader.h"
 #include "transfer/input/input_file.h"
+#include "transfer/key_selection.h"
 
 namespace chainring::transfer {
 
@@ -30,6 +31,7 @@ struct ImportFile {
   uint64_t commands_end = 0;  // the offset up to which its commands are imported; 0 if it has none
   uint64_t stream_db = 0;     // in which the stream behind a snapshot begins; a replica sends no SELECT first
   ImportSlots left_out;       // slots that come from other files
+  KeySelection selection;
   // The streams that take several records, by their offset, without their entries.
   std::map<uint64_t, engine::RdbStream> long_streams;
 };
@@ -37,7 +39,7 @@ struct ImportFile {
 struct ImportPlan {
   std::vector<ImportFile> files;
   uint64_t keys = 0;
-  uint64_t fingerprint = 0;       // of the files' contents, in their order
+  uint64_t fingerprint = 0;       // of the selection, and of the files' contents in their order
   size_t missing_slots = 0;       // that no file in the directories has
   bool has_commands = false;      // some file is an append-only file
   uint64_t token_bound = 0;       // no fencing token of the exported clusters is greater; 0 for other files
@@ -52,6 +54,7 @@ struct ImportChecks {
   LockNames locks;
   engine::BackupConfig rules;  // of the cluster; with the config of a backup, they replace `locks`
   bool keeps_config = false;   // the config of a backup will not be applied
+  KeySelection selection;      // unless it is all, the plan has no config, no functions and no commands
   Millis now = 0;              // the size of a lock that has expired by this time of day does not matter
   // Whether the plan may have keys of unknown types, locks that are too large, and unknown commands.
   bool skip_unsupported = false;
@@ -68,7 +71,7 @@ struct ImportChecks {
 // The plan for RDB files from running servers. It has one file for each, in their order.
 [[nodiscard]] Result<ImportPlan> plan_snapshots(const std::vector<InputFile>& snapshots, const ImportChecks& checks);
 
-// Gives `take` the records, with payloads and with the one of kind `end`, but for those of slots that are left out.
+// Gives `take` the selected records, with payloads and with the one of kind `end`, except for slots that are left out.
 // Then gives `take_command` the commands. Stops at the first error. Refuses a file that has changed since the plan.
 // REQUIRES: `take_command` is set if the file has commands.
 using TakeRecord = std::function<Status(const engine::RdbRecord&)>;

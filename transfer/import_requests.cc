@@ -132,6 +132,7 @@ void ImportRequests::begin_key(const RdbRecord& record) {
   if (record.deadline <= options_.now) return totals_.skip("keys that have expired", name_);
   if (record.db == 0 && name_ == kImportProgressKey) return totals_.skip("the progress of another import", name_);
   if (options_.locks.has(name_)) {
+    if (options_.skips_locks) return totals_.skip("locks, which --db and --match leave alone", name_);
     if (options_.stand_ins == nullptr) {
       if (!options_.locks.fits(record)) return totals_.skip(kLargeLocks, name_);  // the plan has allowed that
       lock_ = record;

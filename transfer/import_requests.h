@@ -46,6 +46,7 @@ struct ImportOptions {
   bool replace_functions = false;
   bool skip_unsupported = false;      // a lock that the cluster refuses as too large is no error
   LockStandIns* stand_ins = nullptr;  // if set, locks are written as these stand-ins; not owned
+  bool skips_locks = false;
 };
 
 class ImportRequests {

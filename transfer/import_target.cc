@@ -96,6 +96,26 @@ Result<uint64_t> ImportTarget::key_count() {
   return info_sum(router_, "keyspace", ":keys=");
 }
 
+Result<uint64_t> ImportTarget::key_count(const KeySelection& selection, std::string_view except, uint64_t enough) {
+  uint64_t count = 0;
+  for (uint64_t db = 0; db < engine::kDatabaseCount && count <= enough; ++db) {
+    if (!selection.has_database(db)) continue;
+    if (Status selected = run({"SELECT", concat(db)}); !selected.ok()) return selected;
+    std::string cursor = "0";
+    do {
+      const Result<client::RedisReply> page =
+          router_.command({"SCAN", cursor, "MATCH", selection.pattern.value_or("*"), "COUNT", "1000"});
+      if (!page) return page.status();
+      if (page->elements.size() != 2) return Status(ErrorCode::corrupt, "the router's reply to SCAN is invalid");
+      cursor = page->elements[0].text;
+      for (const client::RedisReply& key : page->elements[1].elements)
+        count += locks_.has(key.text) || (db == 0 && key.text == except) ? 0 : 1;
+    } while (cursor != "0" && count <= enough);
+  }
+  if (Status selected = run({"SELECT", "0"}); !selected.ok()) return selected;
+  return count;
+}
+
 Result<uint64_t> ImportTarget::evicted_keys() { return info_sum(router_, "stats", "\nevicted_keys:"); }
 
 Status ImportTarget::flush() {

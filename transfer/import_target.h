@@ -37,6 +37,8 @@ class ImportTarget {
   [[nodiscard]] Result<Millis> time();  // of day
   // Counts the keys of all databases, without locks. Fails if some slots are unavailable.
   [[nodiscard]] Result<uint64_t> key_count();
+  // The same for selected keys, other than `except` in database 0. It stops when it has found more than `enough`.
+  [[nodiscard]] Result<uint64_t> key_count(const KeySelection& selection, std::string_view except, uint64_t enough);
   [[nodiscard]] Result<uint64_t> evicted_keys();
   // Deletes all keys, locks and functions.
   [[nodiscard]] Status flush();

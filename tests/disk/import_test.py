@@ -1,6 +1,6 @@
 """`chainring import` and `chainring export`, with files that a real redis-server has written.
 
-[protection-travels][shared-travels][long-lock-names]"""
+[protection-travels][shared-travels][long-lock-names][import-selects]"""
 
 import contextlib
 import gzip
@@ -173,6 +173,46 @@ class Import(Transfer):
         self.load("--replace", "--skip-unsupported")
         self.assertEqual(self.ours.call("MGET", "same", "other", "lock:held"), [b"new", b"old", b"old"])
         self.assertEqual(self.ours.pipeline([("HKEYS", "lock:hash"), ("FCALL", "answer", 0)]), [[b"old"], 2])
+
+    def test_one_database_or_prefix_comes_back_and_the_rest_stays(self):
+        self.ours.call("FUNCTION", "LOAD", LIBRARY.format(1))
+        protects = "redis.call('EXISTS', KEYS[1]) redis.call('SET', KEYS[1], 'old')"
+        self.ours.pipeline([("EVAL", protects, 1, "{t}guard"), ("MSET", "{t}s:1", "old", "s:2", "old"),
+                            ("SET", "lock:s:3", "old"), ("SELECT", 2), ("MSET", "s:4", "old", "job", "old")])
+        self.chainring("export", self.file)
+        self.ours.call("FUNCTION", "LOAD", "REPLACE", LIBRARY.format(2))
+        self.ours.pipeline([("MSET", "s:4", "new", "job", "new"), ("SELECT", 0), ("FLUSHDB",), ("DEL", "lock:s:3")])
+
+        told = self.load("--db", "0", "--match", "*s:*")
+        self.assertIn("imported 2 keys, 0 locks and 0 function libraries", told)
+        self.assertIn("leave alone: 1 ('lock:s:3')", told)
+        self.assertCountEqual(self.ours.call("KEYS", "*"), [b"{t}s:1", b"s:2"])
+        self.assertEqual(max(figures(self.cluster, "protected_keys")), 0)
+        self.assertIn("the cluster has keys that --db and --match select", self.load("--db", "0", status=1))
+        self.load("--db", "0", "--replace")
+        self.assertEqual(max(figures(self.cluster, "protected_keys")), 1)
+        self.assertEqual(self.ours.pipeline([("FCALL", "answer", 0), ("SELECT", 2), ("MGET", "s:4", "job")]),
+                         [2, "OK", [b"new", b"new"]])
+        self.load("--match", "s:*", "--replace")
+        self.assertEqual(self.ours.call("MGET", "s:4", "job"), [b"old", b"new"])
+
+        self.assertIn("no key in the files is selected", self.load("--db", "7"))
+        self.assertIn("--flush", self.load("--db", "0", "--flush", status=2))
+        self.file.write_bytes(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n")
+        self.assertRegex(self.load("--db", "0", "--replace", status=1), "it has commands.*\nnothing was written")
+
+    def test_a_selection_goes_on_only_where_the_same_one_broke_off(self):
+        self.save("SET other old", "SELECT 1", "DEBUG POPULATE 30000", "SELECT 2", "DEBUG POPULATE 30000",
+                  ("RPUSH", "list", *ELEMENTS * 12))
+        self.ours.call("SET", "other", "new")
+        with cut_after(self.port, 9_000_000) as port:
+            self.load("--db", "2", status=1, port=port)
+        self.assertIn("resuming after", self.load("--db", "2"))
+        with cut_after(self.port, 9_000_000) as port:
+            self.load("--db", "2", "--replace", status=1, port=port)
+        self.assertNotIn("resuming after", self.load("--db", "1"))
+        self.assertEqual(self.ours.pipeline([("KEYS", "*"), ("GET", "other"), ("SELECT", 1), ("DBSIZE",)]),
+                         [[b"other"], b"new", "OK", 30000])
 
     def test_a_bad_file_is_refused_before_anything_is_written(self):
         self.save("DEBUG POPULATE 20000")

@@ -190,6 +190,22 @@ TEST_CASE("plan_import: a damaged log gives way to a copy, but not to an older o
   CHECK(contains(plan->warnings.at(0), "it is damaged"));
 }
 
+TEST_CASE("plan_import: takes only the selected keys", "[import-selects]") {
+  const SavedSlots saved;
+  saved.save("a1", 1, 0, 0, 0);
+  saved.save("a2", 1, 1, 1, 2);
+  saved.save("b2", 1, 2, kLastSlot, 2);
+  const auto plan_for = [&](KeySelection selection) {
+    ImportChecks checks;
+    checks.selection = std::move(selection);
+    return plan_import({saved.directory.path()}, checks);
+  };
+  CHECK(keys_of(plan_for({2, {}})) == Lines{"a2", "b2"});
+  CHECK(keys_of(plan_for({{}, "a*"})) == Lines{"a1", "a2"});
+  CHECK(keys_of(plan_for({2, "a*"})) == Lines{"a2"});
+  CHECK(plan_for({2, {}})->fingerprint != plan_for({0, {}})->fingerprint);
+}
+
 TEST_CASE("read_planned: refuses a file that has changed since it was checked") {
   const SavedSlots saved;
   saved.save("a", 10, 0, 9);
