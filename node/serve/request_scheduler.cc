@@ -305,6 +305,16 @@ std::string_view RequestScheduler::busy_error(Slot slot, Micros came_at) const {
 // not older than this read, which therefore waits once only. But a new table may bring slots with older locks.
 std::optional<Wait> RequestScheduler::read_slots(const Request& request, const Wait* over) {
   std::vector<protocol::SlotRange> slots = store_.chains().headed(request.slots);
+  if (is_export(request)) {  // it asks which slots are settled [still-export]
+    std::vector<protocol::SlotRange> settled;
+    for (const auto& [first, last] : store_.busy.others_among(std::move(slots))) {
+      for (Slot slot = first; slot <= last; ++slot) {
+        if (!has_writes_under_way(slot)) protocol::append_run(settled, {slot, slot});
+      }
+    }
+    request.to.receiver->release_all(request.to, settled, "+OK\r\n");
+    return std::nullopt;
+  }
   if (over == nullptr || over->reason != HoldReason::keys || over->as_of != view_.table.version()) {
     Wait wait{HoldReason::keys, view_.table.version()};
     store_.locks().for_each_recorded([&](Slot slot, const auto& lock) {

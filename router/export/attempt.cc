@@ -1,8 +1,10 @@
 #include "router/export/attempt.h"
 
 #include <algorithm>
+#include <bitset>
 #include <utility>
 
+#include "protocol/wire/runs.h"
 #include "session/settings/setting_overrides.h"
 
 namespace chainring::router {
@@ -33,8 +35,6 @@ ExportAttempt::ExportAttempt(Services& services, const ExportOptions& options)
       generation_(services.table.message().generation),
       era_(services.table.message().move.era),
       map_version_(services.table.message().version),
-      needs_cut_(!options.functions_only),
-      cut_(needs_cut_ && !options.still ? std::make_unique<CutReader>(services) : nullptr),
       walk_(options, services.random.next()) {
   const session::Clients& clients = services.clients;
   if (options.still) pause_.emplace(clients.pauses(), clients.env().settings.number(Setting::lease_ms));
@@ -68,6 +68,18 @@ Status ExportAttempt::check_no_loss() const {
   if (table.last_loss > map_version_)
     return {ErrorCode::unavailable, "slots lost their keys during the export; check the cluster, and export again"};
   return {};
+}
+
+void ExportAttempt::note_settled(std::span<const protocol::SlotRange> slots) {
+  std::bitset<kSlotCount> settled;
+  for (const auto& [first, last] : slots) {
+    for (Slot slot = first; slot <= last && slot < kSlotCount; ++slot) settled.set(slot);
+  }
+  for (const auto& [first, last] : std::exchange(unsettled_, {})) {
+    for (Slot slot = first; slot <= last; ++slot) {
+      if (!settled[slot]) protocol::append_run(unsettled_, {slot, slot});
+    }
+  }
 }
 
 void ExportAttempt::abandon_cut() {

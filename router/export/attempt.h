@@ -7,6 +7,7 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -21,7 +22,7 @@ class ExportAttempt {
   static constexpr size_t kRoundReadsMax = 32;
   static constexpr Micros kRepeatAfter = 5 * kMicrosPerMilli;
 
-  // A still attempt begins with its pause, and any other with its cut, if it needs one. REQUIRES: the table has ranges.
+  // A still attempt begins with its pause. REQUIRES: the table has ranges.
   ExportAttempt(Services& services, const ExportOptions& options);
 
   // These compare the present cluster map with the one at the beginning.
@@ -33,8 +34,10 @@ class ExportAttempt {
 
   [[nodiscard]] WritePause* pause() { return pause_ ? &*pause_ : nullptr; }
   void drop_pause() { pause_.reset(); }
+  // The slots in which writes from before the pause may still be under way, in ascending order.
+  [[nodiscard]] const std::vector<protocol::SlotRange>& unsettled() const { return unsettled_; }
+  void note_settled(std::span<const protocol::SlotRange> slots);
 
-  [[nodiscard]] bool needs_cut() const { return needs_cut_; }
   [[nodiscard]] CutReader* cut() { return cut_.get(); }  // nullptr unless a cut is being taken or read
   void begin_cut() { cut_ = std::make_unique<CutReader>(services_); }
   void abandon_cut();  // if there is one
@@ -58,8 +61,8 @@ class ExportAttempt {
   const uint64_t generation_;
   const uint64_t era_;
   const TableVersion map_version_;
-  const bool needs_cut_;
   std::optional<WritePause> pause_;
+  std::vector<protocol::SlotRange> unsettled_{{0, kSlotCount - 1}};
   std::unique_ptr<CutReader> cut_;
   ExportWalk walk_;
 

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 
+#include "base/activity.h"
 #include "base/hex_id.h"
 #include "base/quantity.h"
 #include "protocol/error_kind.h"
+#include "protocol/wire/runs.h"
 #include "router/export/router_spools.h"
 #include "session/client/connections.h"
 #include "session/users/refusal_log.h"
@@ -21,6 +23,12 @@ constexpr Micros kNextAttemptAfter = 50 * kMicrosPerMilli;
 Export::Export(Services& services, const session::ClientRequest& request, Micros deadline, const ExportOptions& options,
                ExportsState& state)
     : Operation(services, request, deadline), command_(request.command->id), options_(options), state_(state) {}
+
+Export::~Export() {
+  if (!fiber_ || fiber_->idle()) return;
+  outcome_ = {ErrorCode::unavailable, "this router is stopping"};
+  fiber_->resume();
+}
 
 // A still export stops everybody's writes, as CLIENT PAUSE does [export-rights].
 std::optional<protocol::Denial> Export::missing_right(const session::Client& client) const {
@@ -60,67 +68,264 @@ void Export::start(Micros now) {
   if (state_.running == 0) remove_old_spools(clients);
   ++state_.running;
   if (!options_.functions_only) state_.on_begun();
-  started_at_ = now;
-  note_progress(now);
+  started_at_ = now_ = now;
+  note_progress();
   clients.env().log.info(
       concat("an export to ", sink_->name(), " begins", options_.still ? "; all writes wait for it" : ""));
-  try_again(now);
 }
 
-void Export::try_again(Micros /*now*/) {
-  // A router that stops waits for clients only, and for what its disk has been given.
-  if (state_.stopping && command_ == protocol::CommandId::bgsave && stage_ != Stage::finished) {
-    return fail("this router is stopping");
+// ---- the sequence
+
+void Export::run() {
+  const Activity activity(*this);
+  try {
+    keep_up();
+    while (!attempt()) begin_again();
+    finish_file();
+  } catch (const Failed&) {
+    ASSERT(!outcome_.ok(), "a failure has a cause");
   }
-  if (!attempt_ || stage_ > Stage::reading) return;
-  // A still export takes its cut last, and the file already names the rules with which it began.
-  if (stage_ == Stage::reading && !cut() && attempt_->has_other_rules())
-    return ask_for_retry("the placement rules changed during the export");
-  if (const Status intact = attempt_->check_no_loss(); !intact.ok()) end(intact);
 }
 
-void Export::begin_attempt(Micros now) {
-  step_at_ = now + kNextAttemptAfter;
-  if (!services_.table.has_ranges()) return;
-  if (waits_for_move()) {
-    if (now < started_at_ + kWaitForMoveMax) return note_progress(now);
-    return fail("keys are still moving to other slots; see RING RULES STATUS");
+bool Export::attempt() {
+  try {
+    if (options_.still) {  // [still-export]
+      begin_attempt();
+      settle_slots();
+      read_functions_and_locks();
+      while (!take_cut()) await_sink();  // what it has read stays true during the pause
+      visit_at_ = kNever;
+      pause()->release();
+    } else {
+      begin_attempt();
+      while (!options_.functions_only && !take_cut()) begin_attempt();
+      read_functions_and_locks();
+    }
+    has_moment_ = true;
+    if (!options_.functions_only) copy_keys();
+    return true;
+  } catch (const LostCut&) {
+    return false;
+  }
+}
+
+void Export::begin_attempt() {
+  for (await_sink(); !services_.table.has_ranges() || waits_for_move(); step(now_ + kNextAttemptAfter)) {
+    if (now_ >= deadline_) fail(concat(obstacle_, "; see RING STATUS"));
+    if (!services_.table.has_ranges()) continue;
+    if (now_ >= started_at_ + kWaitForMoveMax) fail("keys are still moving to other slots; see RING RULES STATUS");
+    note_progress();
   }
   attempt_ = std::make_unique<ExportAttempt>(services_, options_);
-  step_at_ = now;
-  if (attempt_->needs_cut() && !options_.retries) sink_->hold_back();  // [backup-begins-again]
-  stage_ = cut() ? Stage::cutting : Stage::reading;
-  if (stage_ == Stage::cutting) return;
-  note_progress(now);
-  delay_visit(now);
+  if (!options_.functions_only && !options_.retries) sink_->hold_back();  // [backup-begins-again]
+  if (pause() == nullptr) return;
+  note_progress();
+  await_sink();
+  visit_at_ = now_;
 }
 
-// [backup-begins-again]. An attempt that gets no cut costs little, so only the deadline limits those.
-void Export::lose_attempt(const Status& why, Micros now) {
-  obstacle_ = why.message();
-  if (cut()->has_cut()) {
-    if (++lost_cuts_ == kCutsMax) return fail(concat(obstacle_, "; that was attempt ", kCutsMax));
-    if (!sink_->begin_again()) return ask_for_retry(obstacle_);
-    services_.clients.env().log.info(concat("the export to ", sink_->name(), " begins again: ", obstacle_));
-    note_progress(now);
-    attempt_->drop_pause();
-    --pause_leg_;
+// Each head names those of its slots in which no write is under way. The pause keeps them so [still-export].
+void Export::settle_slots() {
+  if (services_.links.transport().version().current() < kGrowthVersion) return attempt_->walk().settle_each_slot();
+  const std::string question = ExportRead{ExportRead::Kind::settle, 0}.request();
+  while (!attempt_->unsettled().empty()) {
+    if (now_ >= deadline_) {
+      fail(concat("slot ", attempt_->unsettled().front().first,
+                  " is not served, or its writes do not end; see RING STATUS"));
+    }
+    SlotsOfLanes slots_of;
+    for (const auto& [first, last] : attempt_->unsettled()) {
+      for (Slot slot = first; slot <= last; ++slot) {
+        if (Lane* const lane = services_.links.open_lane(slot)) protocol::append_run(slots_of[lane], {slot, slot});
+      }
+    }
+    for (auto& [lane, slots] : slots_of) {
+      if (std::ranges::count(calls(), lane, &SlotsCall::lane) == 0) send_own_call(*lane, 0, std::move(slots), question);
+    }
+    step(now_ + ExportAttempt::kRepeatAfter);
   }
-  if (now >= deadline_) return fail(concat(obstacle_, "; see RING STATUS"));
+  forget_calls();
+  note_progress();
+}
+
+// An attempt that gets no cut costs little, so only the deadline limits those [backup-begins-again].
+bool Export::take_cut() {
+  attempt_->begin_cut();
+  while (cut() != nullptr && !cut()->has_cut() && now_ < deadline_) {
+    yield(deadline_);  // the work of the cut ends this
+    await_sink();
+  }
+  if (cut() != nullptr && cut()->has_cut()) {
+    note_progress();
+    return true;
+  }
+  if (now_ >= deadline_) fail(concat(obstacle_, "; see RING STATUS"));
+  rest(now_ + kNextAttemptAfter);
+  return false;
+}
+
+void Export::read_functions_and_locks() {
+  while (true) {
+    pass_on_bytes();
+    // The locks are read after the cut, so a key that has become a lock since then would be in the file twice.
+    if (cut() != nullptr && attempt_->has_new_lock_pattern()) {
+      obstacle_ = "a lock pattern was added during the export";
+      throw LostCut();
+    }
+    const std::vector<ExportRead>& reads = attempt_->begin_round(now_);
+    if (reads.empty()) return;
+    for (uint32_t leg = 0; leg < reads.size(); ++leg) {
+      db_ = reads[leg].db;
+      submit_leg(leg, reads[leg].place, Leg::read, reads[leg].request(), now_);
+    }
+    await_replies();
+    step(attempt_->end_round(now_));
+  }
+}
+
+void Export::copy_keys() {
+  for (auto copied = ExportAttempt::Copied::some; copied != ExportAttempt::Copied::all;) {
+    if (copied == ExportAttempt::Copied::nothing && now_ >= deadline_)
+      fail("timed out waiting for the nodes to send their keys; see RING STATUS");
+    yield(copied == ExportAttempt::Copied::nothing ? deadline_ : now_);
+    await_sink();
+    copied = attempt_->copy_keys();
+    pass_on_bytes();
+  }
+}
+
+// [backup-begins-again]
+void Export::begin_again() {
   attempt_->abandon_cut();
-  stage_ = pause() ? Stage::reading : Stage::waiting;  // what the walk has read stays true during the pause
-  step_at_ = attempt_->awaits_replies() ? deadline_ : now + kNextAttemptAfter;
-  try_again(now);
+  attempt_->drop_pause();
+  --pause_leg_;
+  has_moment_ = false;
+  visit_at_ = kNever;
+  if (++lost_cuts_ == kCutsMax) fail(concat(obstacle_, "; that was attempt ", kCutsMax));
+  if (!sink_->begin_again()) ask_for_retry(obstacle_);
+  services_.clients.env().log.info(concat("the export to ", sink_->name(), " begins again: ", obstacle_));
+  note_progress();
+  await_replies();
+  rest(now_ + kNextAttemptAfter);
 }
 
-void Export::backup_answered(const Lane& lane, const protocol::BackupReply& reply, Micros now) {
-  if (cut()) cut()->on_reply(lane, reply, now);
+void Export::finish_file() {
+  attempt_->walk().finish();
+  step(now_);
+  pass_on_bytes();
+  sink_->finish();
+  is_sink_finished_ = true;
+  step(now_);
 }
 
-void Export::note_progress(Micros now) {
-  const Micros timeout = services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
-  deadline_ = now + kPatience * timeout;
-  sink_deadline_ = pause() && stage_ == Stage::reading ? now + timeout : deadline_;
+// ---- waiting
+
+void Export::yield(Micros until) {
+  wake_at_ = until;
+  fiber_->suspend();
+  if (!outcome_.ok()) throw Failed();
+  keep_up();
+}
+
+// It gives way at least once [short-turns].
+void Export::rest(Micros until) {
+  yield(until);
+  while (now_ < until) yield(until);
+}
+
+void Export::step(Micros not_before) {
+  rest(not_before);
+  await_sink();
+}
+
+// Returns when the sink takes more, and the pause is known to hold or to have held.
+void Export::await_sink() {
+  while (true) {
+    const session::Client* const client = receiver();
+    if (const auto denial = client != nullptr ? missing_right(*client) : std::nullopt)
+      fail(concat("the export has lost a right that it needs: ", denial->text(client->login.name())));
+    const Result<bool> ready = sink_->ready();
+    check(ready.status());
+    if (sink_->passed_on_at() == now_) note_progress();
+    if (*ready && (pause() == nullptr || !pause()->pending())) return;
+    if (!*ready && now_ >= sink_deadline_) fail(concat(sink_->name(), " has accepted no data for too long"));
+    rest(now_ + BackgroundDisk::kPollInterval);
+  }
+}
+
+// Legs that wait in line at a node have no deadline of their own.
+void Export::await_replies() {
+  while (attempt_->awaits_replies()) {
+    if (now_ >= deadline_) fail("timed out waiting for the cluster; see RING STATUS");
+    yield(deadline_);
+  }
+}
+
+// REQUIRES: the sink is ready.
+void Export::pass_on_bytes() {
+  for (ExportWalk& walk = attempt_->walk(); walk.has_bytes();) {
+    sink_->append(walk.take_bytes());
+    note_progress();
+    if (walk.has_bytes()) step(now_);
+  }
+}
+
+// Does what is due wherever the sequence waits.
+void Export::keep_up() {
+  // A router that stops waits for clients only, and for what its disk has been given.
+  if (state_.stopping && command_ == protocol::CommandId::bgsave && !is_sink_finished_) fail("this router is stopping");
+  if (attempt_ && !has_moment_) {
+    // A still export takes its cut last, and the file already names the rules with which it began.
+    if (pause() != nullptr && cut() == nullptr && attempt_->has_other_rules())
+      ask_for_retry("the placement rules changed during the export");
+    check(attempt_->check_no_loss());
+  }
+  if (pause() != nullptr) {
+    check(pause()->check(now_));
+    if (now_ >= pause()->next_request()) {
+      // The request has its own time, so that it does not take the blame when the export runs into its deadline.
+      const Micros of_export = std::exchange(deadline_, now_ + kPatience * request_timeout());
+      submit_leg(pause_leg_, kRingPlace, Leg::write, pause()->request(now_), now_);
+      deadline_ = of_export;
+    }
+  }
+  // A head holds moves back for request-timeout-ms after each such question [move-waits-for-visits].
+  if (now_ >= visit_at_) {
+    visit_at_ = now_ + request_timeout() / 4;
+    submit_leg(kVisitLeg, 0, Leg::read, ExportRead{ExportRead::Kind::settle, 0}.request(), now_);
+  }
+  if (cut() == nullptr || now_ < cut()->next_work()) return;
+  const Status works = cut()->work(now_);
+  if (works.ok()) return;
+  obstacle_ = works.message();
+  if (cut()->has_cut()) throw LostCut();
+  attempt_->abandon_cut();
+}
+
+void Export::check(const Status& status) {
+  if (status.ok()) return;
+  outcome_ = status;
+  throw Failed();
+}
+
+void Export::fail(std::string why, ErrorKind kind) {
+  outcome_ = {ErrorCode::unavailable, std::move(why), kind};
+  throw Failed();
+}
+
+// [backup-begins-again]. A client that retries by itself gets the code TRYAGAIN. Any other shows the text to a person.
+void Export::ask_for_retry(std::string why) {
+  if (!options_.retries) fail(concat(why, "; export again"));
+  fail(std::move(why), ErrorKind::try_again);
+}
+
+Micros Export::request_timeout() const {
+  return services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
+}
+
+void Export::note_progress() {
+  deadline_ = now_ + kPatience * request_timeout();
+  sink_deadline_ = pause() != nullptr && !has_moment_ ? now_ + request_timeout() : deadline_;
 }
 
 // [move-waits-for-visits]. A key that moves could be missed, or be in the file twice.
@@ -129,138 +334,54 @@ bool Export::waits_for_move() const {
   return placement.changing() && !placement.holds_keys_back();
 }
 
-// [move-waits-for-visits]. A head holds moves back for request-timeout-ms after each read. So a still export that asks
-// no slot, because its sink is slow or because it has come to the locks, asks a head whose answer it does not need.
-void Export::delay_visit(Micros now) {
-  visit_at_ = now + services_.clients.env().settings.number(Setting::request_timeout_ms) * kMicrosPerMilli / 4;
-}
+// ---- the hooks
 
 Micros Export::next_attempt() const {
-  return std::min({step_at_, visit_at_, pause() ? pause()->next_tick() : kNever, cut() ? cut()->next_work() : kNever});
+  if (!outcome_.ok()) return 0;
+  return std::min({wake_at_, visit_at_, pause() ? pause()->next_tick() : kNever, cut() ? cut()->next_work() : kNever});
 }
 
 void Export::time_passed(Micros now) {
-  if (cut() && now >= cut()->next_work()) {
-    if (const Status works = cut()->work(now); !works.ok()) return lose_attempt(works, now);
-    if (stage_ != Stage::reading) step_at_ = now;
-  }
-  if (pause()) {
-    if (const Status lasts = pause()->check(now); !lasts.ok()) return end(lasts);
-    if (now >= pause()->next_request()) submit_leg(pause_leg_, kRingPlace, Leg::write, pause()->request(now), now);
-  }
-  if (now >= visit_at_) {
-    delay_visit(now);
-    submit_leg(kVisitLeg, 0, Leg::read, ExportRead{ExportRead::Kind::settle, 0}.request(), now);
-  }
-  if (now >= step_at_) step(now);
+  now_ = now;
+  if (fiber_ ? fiber_->resume() : fiber_.emplace().start(*this)) end();
 }
 
-void Export::step(Micros now) {
-  const session::Client* const client = receiver();
-  if (const auto denial = client != nullptr ? missing_right(*client) : std::nullopt) {
-    return fail(concat("the export has lost a right that it needs: ", denial->text(client->login.name())));
-  }
-  if (attempt_ && attempt_->awaits_replies()) return fail("timed out waiting for the cluster; see RING STATUS");
-  const Result<bool> ready = sink_->ready();
-  if (!ready.ok()) return end(ready.status());
-  if (sink_->passed_on_at() == now) note_progress(now);
-  if (!*ready && now >= sink_deadline_) return fail(concat(sink_->name(), " has accepted no data for too long"));
-  if (!*ready || (pause() && pause()->pending())) {
-    step_at_ = now + BackgroundDisk::kPollInterval;
-    return;
-  }
-  if (stage_ < Stage::reading) return await_cut(now);
-  // The locks are read after the cut, so a key that has become a lock since then would be in the file twice.
-  if (stage_ == Stage::reading && cut() && attempt_->has_new_lock_pattern())
-    return lose_attempt({ErrorCode::unavailable, "a lock pattern was added during the export"}, now);
-  ExportWalk& walk = attempt_->walk();
-  if (stage_ == Stage::copying && !walk.has_bytes()) copy_keys();
-  if (walk.has_bytes()) {
-    sink_->append(walk.take_bytes());
-    note_progress(now);
-    if (walk.has_bytes()) return;
-  }
-  switch (stage_) {
-    case Stage::waiting:
-    case Stage::cutting:
-    case Stage::copying:
-      if (now >= deadline_) fail("timed out waiting for the nodes to send their keys; see RING STATUS");
-      return;
-    case Stage::reading:
-      return begin_round(now);
-    case Stage::read:
-      stage_ = Stage::ended;
-      return walk.finish();
-    case Stage::ended:
-      stage_ = Stage::finished;
-      return sink_->finish();
-    case Stage::finished:
-      return end({});
-  }
+void Export::backup_answered(const Lane& lane, const protocol::BackupReply& reply, Micros now) {
+  if (cut()) cut()->on_reply(lane, reply, now);
 }
 
-void Export::await_cut(Micros now) {
-  if (now >= deadline_) return fail(concat(obstacle_, "; see RING STATUS"));
-  if (stage_ == Stage::waiting) return begin_attempt(now);
-  step_at_ = deadline_;  // each work() of the cut brings the next step
-  if (!cut()->has_cut()) return;
-  stage_ = Stage::reading;
-  step_at_ = now;
-  note_progress(now);
-}
-
-void Export::copy_keys() {
-  const ExportAttempt::Copied copied = attempt_->copy_keys();
-  if (copied == ExportAttempt::Copied::nothing) step_at_ = deadline_;
-  if (copied == ExportAttempt::Copied::all) stage_ = Stage::read;
-}
-
-void Export::begin_round(Micros now) {
-  const std::vector<ExportRead>& reads = attempt_->begin_round(now);
-  if (reads.empty() && attempt_->needs_cut() && !cut()) {  // [still-export]
-    stage_ = Stage::cutting;
-    return attempt_->begin_cut();
-  }
-  if (reads.empty()) {
-    stage_ = cut() ? Stage::copying : Stage::read;
-    visit_at_ = kNever;
-    if (pause()) pause()->release();
-    return;
-  }
-  step_at_ = deadline_;  // legs that wait in line at a node have none
-  if (is_slot(reads.front().place)) delay_visit(now);
-  for (uint32_t leg = 0; leg < reads.size(); ++leg) {
-    db_ = reads[leg].db;
-    submit_leg(leg, reads[leg].place, Leg::read, reads[leg].request(), now);
-  }
+void Export::call_answered(SlotsCall& /*call*/, const protocol::SlotsReply& reply, std::string_view body,
+                           Micros /*now*/) {
+  if (body.starts_with('+')) attempt_->note_settled(reply.answered);
 }
 
 void Export::leg_ended(uint32_t leg, Ending /*ending*/, std::string_view reply, Micros now) {
-  if (leg > pause_leg_) return;  // a visit, or the pause of an earlier attempt
+  if (leg > pause_leg_ || !outcome_.ok()) return;  // the former is a visit, or the pause of an earlier attempt
+  now_ = now;
+  outcome_ = take_answer(leg, reply);
+  if (!attempt_->awaits_replies()) wake_at_ = now;
+}
+
+Status Export::take_answer(uint32_t leg, std::string_view reply) {
   if (pause() && leg == pause_leg_) {
-    if (const Status lasts = pause()->check(now); !lasts.ok()) return end(lasts);
-    if (!reply.starts_with('+')) return fail(concat("writes could not be paused: ", error_text(reply)));
-    return pause()->granted();
+    if (Status lasts = pause()->check(now_); !lasts.ok()) return lasts;
+    if (!reply.starts_with('+'))
+      return {ErrorCode::unavailable, concat("writes could not be paused: ", error_text(reply))};
+    pause()->granted();
+    return {};
   }
   const bool passes = reply.starts_with("-TRYAGAIN ") || reply.starts_with("-BUSY ");
-  if (passes && now + 2 * ExportAttempt::kRepeatAfter < deadline_) {
+  if (passes && now_ + 2 * ExportAttempt::kRepeatAfter < deadline_) {
     attempt_->repeat_read(leg);
-  } else {
-    if (const Status taken = attempt_->take_reply(leg, reply); !taken.ok()) return end(taken);
-    note_progress(now);
+    return {};
   }
-  if (!attempt_->awaits_replies()) step_at_ = attempt_->end_round(now);
+  note_progress();
+  return attempt_->take_reply(leg, reply);
 }
 
-// [backup-begins-again]. A client that retries by itself gets the code TRYAGAIN. Any other shows the text to a person.
-void Export::ask_for_retry(std::string why) {
-  if (!options_.retries) return fail(concat(why, "; export again"));
-  end({ErrorCode::unavailable, std::move(why), ErrorKind::try_again});
-}
-
-void Export::end(const Status& outcome) {
+void Export::end() {
   const session::Environment& env = services_.clients.env();
-  if (outcome.ok()) {
+  if (outcome_.ok()) {
     const auto hashes = attempt_->walk().hashes_with_deadlines();
     const std::string caveat =
         hashes == 0 ? "" : concat(", including ", hashes, " with hash field TTLs, which Redis will not load");
@@ -268,13 +389,13 @@ void Export::end(const Status& outcome) {
                         (env.now.mono - started_at_) / kMicrosPerMilli,
                         " ms: ", quantity_text(attempt_->walk().keys(), "key"), caveat));
   } else {
-    env.log.warning(concat("the export to ", sink_->name(), " has failed: ", outcome.message()));
+    env.log.warning(concat("the export to ", sink_->name(), " has failed: ", outcome_.message()));
   }
   if (attempt_) attempt_->abandon_cut();
   --state_.running;
-  if (!options_.functions_only) state_.on_ended(outcome);
+  if (!options_.functions_only) state_.on_ended(outcome_);
   // The sink goes now: while legs are still out, the next save may make a file of the same name.
-  answer(std::exchange(sink_, nullptr)->close(outcome));
+  answer(std::exchange(sink_, nullptr)->close(outcome_));
 }
 
 }  // namespace chainring::router

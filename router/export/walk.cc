@@ -57,7 +57,7 @@ void ExportWalk::add_config(const engine::BackupConfig& part) {
 
 // Each kind of read ends before the next begins: no lock is read while a transaction may still change it.
 void ExportWalk::plan_round(size_t reads_max) {
-  if (options_.still && (due_.empty() || due_.front().kind == ExportRead::Kind::settle)) {
+  if (due_.empty() || due_.front().kind == ExportRead::Kind::settle) {
     for (; next_unsettled_ < kSlotCount && due_.size() < reads_max; ++next_unsettled_)
       due_.push_back({ExportRead::Kind::settle, next_unsettled_});
   }

@@ -43,6 +43,9 @@ class ExportWalk {
   // Adds a part of the config [backup-has-config]. REQUIRES: no keys have been taken.
   void add_config(const engine::BackupConfig& part);
 
+  // Before kGrowthVersion, a head says only of one slot at a time whether it is settled [still-export].
+  void settle_each_slot() { next_unsettled_ = 0; }
+
   // None: all is read. REQUIRES: take() or repeat() was called for each read of the last round; !has_bytes().
   [[nodiscard]] std::vector<ExportRead> next_round(size_t reads_max);
   // `reply`: in RESP2. Returns false when it makes no sense.
@@ -78,7 +81,7 @@ class ExportWalk {
   bool begun_ = false;  // the functions have come
   bool lacks_origin_ = !options_.functions_only;
   // The first that were not asked for yet.
-  Place next_unsettled_ = 0;
+  Place next_unsettled_ = kSlotCount;
   uint8_t next_db_ = 0;
   boost::unordered_flat_set<uint64_t> listed_locks_;  // SCAN names a lock again that was released and taken again
 

@@ -1,4 +1,5 @@
 // RING EXPORT at a head, and what a pause means for it.
+#include "protocol/wire/runs.h"
 #include "tests/node/scene.h"
 
 #include <catch2/catch.hpp>
@@ -20,6 +21,12 @@ struct ExportedSlot {
     scene.settle();
     const Said said = scene.replies(router);
     return said.empty() ? "" : said.back();
+  }
+  bool is_among_settled() {
+    scene.ask_slots(router, {"RING", "EXPORT", "0", "SETTLED"});
+    const std::vector<protocol::SlotRange> settled = scene.slots_answers(router).at(0).slots;
+    CHECK(protocol::contains(settled, slot + 1));
+    return protocol::contains(settled, slot);
   }
   void serve(const std::vector<MemberId>& chain) {
     scene.serve(chain);
@@ -96,11 +103,13 @@ TEST_CASE_METHOD(ExportedSlot, "Node: an export passes paused writes, but not th
   scene.ask(router, 2, {"SET", "a", "later"}, 2);
   ask_export("SETTLED");
   CHECK_THAT(answer(), Catch::Contains("-TRYAGAIN"));
+  CHECK(!is_among_settled());
   locks.release(slot, id);
   scene.turn();
   scene.settle();
   ask_export("SETTLED");
   CHECK_THAT(answer(), Catch::Contains("+OK"));
+  CHECK(is_among_settled());
   ask_export("0");
   CHECK_THAT(answer(), Catch::Contains("earlier"));
 }

@@ -19,7 +19,10 @@ using Catch::StartsWith;
 std::string as_bulk(std::string_view text) { return concat('$', text.size(), "\r\n", text, "\r\n"); }
 
 struct Exporting {
-  Exporting() { rig.publish(rig.table({1})); }
+  explicit Exporting(WireVersion version = kWireVersion)
+      : rig({.settings = {{Setting::request_timeout_ms, "500"}}, .disk = background, .cluster_version = version}) {
+    rig.publish(rig.table({1}));
+  }
 
   ConnId sync(std::string_view options = "") { return sync(rig.connect(), options); }
   // As the user `backup`, who has these rules beside those for SYNC.
@@ -96,6 +99,11 @@ struct Exporting {
           if (const std::string reply = reply_to(asked); !reply.empty()) rig.reply(member, asked.header.id, reply);
         }
       }
+      for (const test::ArrivedCall& asked : rig.calls(1)) {
+        any = true;
+        ++settle_calls;
+        rig.answer(1, asked, "+OK\r\n", settled);
+      }
       for (const protocol::BackupRequest& asked : rig.backup_requests(1)) {
         any = true;
         answer(asked);
@@ -111,19 +119,22 @@ struct Exporting {
     table.last_loss = rig.next_version();
     rig.publish(table);
   }
-  static bool is_whole(const std::string& sent) {
+  static bool is_whole(std::string sent) {
+    sent.erase(0, sent.find_first_not_of('\n'));  // these keep the connection alive
     return sent.starts_with("$EOF:") && sent.ends_with(sent.substr(5, 40));
   }
 
   testing::SimDisk disk;
   std::shared_ptr<testing::SimBackgroundDisk> background = std::make_shared<testing::SimBackgroundDisk>(disk);
-  test::Rig rig{{.settings = {{Setting::request_timeout_ms, "500"}}, .disk = background}};
+  test::Rig rig;
   std::map<std::string, std::string> replies;  // by request; an empty one is not sent
   std::set<std::string> seen;
   std::vector<std::string> pieces;         // of the node's snapshot
   std::map<uint64_t, size_t> pieces_sent;  // by attempt
   bool is_unsettled = false;               // the snapshot has not ended after them
   std::string node_error;
+  std::vector<protocol::SlotRange> settled{{0, kSlotCount - 1}};
+  unsigned settle_calls = 0;
   unsigned cuts = 0;
   uint64_t revision = 0;
   bool has_locks = false;
@@ -210,11 +221,11 @@ TEST_CASE_METHOD(Exporting, "Export: a lock that SCAN names twice is in the file
 
 TEST_CASE_METHOD(Exporting, "Export: a failure ends the stream with its cause and without the mark",
                  "[backup-begins-again]") {
-  replies["RING EXPORT 7 SETTLED"] = "-BUSY a script\r\n";
+  replies["DBSIZE"] = "-BUSY a script\r\n";
   const ConnId client = sync("still 1 capa retry");
   serve();
-  std::string cause = "ERR slot 7 could not be read: BUSY";
-  SECTION("a slot stays busy") {}
+  std::string cause = "ERR the locks could not be read: BUSY";
+  SECTION("the locks stay busy") {}
   SECTION("a reply is cut") {
     replies = {{concat("SCAN ", engine::kLockCursorsBegin, " COUNT 256"), "*2\r\n$90\r\nab\r\n"}};
     has_locks = true;
@@ -226,8 +237,9 @@ TEST_CASE_METHOD(Exporting, "Export: a failure ends the stream with its cause an
     cause = "TRYAGAIN node n1 has no memory";
   }
   SECTION("a slot has no head") {
+    replies.clear();
     rig.publish(rig.table({kNoMember}, 2));
-    cause = "ERR slot 7 could not be read: CLUSTERDOWN";
+    cause = "ERR some slots are not served";
   }
   SECTION("slots lose their keys") {
     lose();
@@ -239,14 +251,14 @@ TEST_CASE_METHOD(Exporting, "Export: a failure ends the stream with its cause an
     rig.publish(table);
     cause = "TRYAGAIN the placement rules changed";
   }
-  serve(8000);  // its patience counts from when the last other slot was read
+  serve(6000);
   const std::string sent = rig.read(client);
   CHECK_THAT(sent, StartsWith("$EOF:") && Contains("\r\n-" + cause) && !Contains("chainring-keys"));
   CHECK(rig.transport.state(client) == test::FakeTransport::State::closed);
 }
 
 TEST_CASE_METHOD(Exporting, "Export: a client that does not retry gets no TRYAGAIN", "[backup-begins-again]") {
-  replies["RING EXPORT 7 SETTLED"] = "-BUSY a script\r\n";
+  replies["DBSIZE"] = "-BUSY a script\r\n";
   const ConnId client = sync("still 1");
   serve();
   protocol::TableMessage table = rig.table({1});
@@ -374,21 +386,40 @@ TEST_CASE_METHOD(Exporting, "Export: a still one soon lets writes go on when its
   CHECK(given_up);
 }
 
-TEST_CASE_METHOD(Exporting, "Export: a still one takes no cut before all slots are settled", "[still-export]") {
-  replies["RING EXPORT 16383 SETTLED"] = "-TRYAGAIN later\r\n";
-  const ConnId client = sync("still 1 capa retry");
-  CHECK(rig.requests(1).empty());
-  serve(3000);
-  CHECK(cuts == 0);
-  CHECK(!seen.contains("DBSIZE"));
-  replies.clear();
+TEST_CASE("Export: a still one takes no cut before all slots are settled", "[still-export]") {
+  Exporting scene(GENERATE(kWireVersion, WireVersion{kGrowthVersion - 1}));
+  scene.replies["RING EXPORT 16383 SETTLED"] = "-TRYAGAIN later\r\n";
+  scene.settled = {{0, kSlotCount - 2}};
+  const ConnId client = scene.sync("still 1 capa retry");
+  CHECK(scene.rig.requests(1).empty());
+  CHECK(scene.rig.calls(1).empty());
+  scene.serve(3000);
+  CHECK(scene.cuts == 0);
+  CHECK(!scene.seen.contains("DBSIZE"));
+  scene.replies.clear();
+  scene.settled = {{kSlotCount - 1, kSlotCount - 1}};
+  scene.serve();
+  CHECK(Exporting::is_whole(scene.rig.read(client)));
+  CHECK(scene.seen.contains("CLIENT PAUSE 0 WRITE"));
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a still one asks each head once", "[still-export]") {
+  const ConnId client = sync("still 1");
   serve();
   CHECK(is_whole(rig.read(client)));
-  CHECK(seen.contains("CLIENT PAUSE 0 WRITE"));
+  CHECK(settle_calls == 1);
+  CHECK(!seen.contains("RING EXPORT 1 SETTLED"));
+}
+
+TEST_CASE_METHOD(Exporting, "Export: a still one names a slot that does not settle", "[still-export]") {
+  settled = {{0, 6}, {8, kSlotCount - 1}};
+  const ConnId client = sync("still 1");
+  serve(6000);
+  CHECK_THAT(rig.read(client), Contains("-ERR slot 7 is not served, or its writes do not end"));
 }
 
 TEST_CASE_METHOD(Exporting, "Export: a still one fails when its pause may have had a gap", "[still-export]") {
-  replies["RING EXPORT 0 SETTLED"] = "";
+  settled.clear();
   const ConnId client = sync("still 1");
   serve();
   SECTION("it is not renewed") { grants_pauses = false; }
