@@ -65,7 +65,6 @@ Status FileSurvey::read(const engine::RdbSource& source) {
   if (role_ == FileRole::alone && !file.input.copy && is_part_of_append_only_directory(file.input.path)) {
     return fault(ErrorCode::invalid_argument, kOnlyOnePart);
   }
-  file.selection = checks_.selection;
   Result<std::string> first = source();
   if (!first) return in_file(file.input.path, first.status());
   has_commands = role_ == FileRole::part || role_ == FileRole::last_part;
@@ -95,14 +94,16 @@ Status FileSurvey::read_after_rdb(RdbEnd end, const engine::RdbSource& source) {
 }
 
 Status FileSurvey::read_commands(RdbEnd begin, const engine::RdbSource& source) {
-  if (!checks_.selection.is_all()) {
-    return fault(ErrorCode::invalid_argument,
-                 "it has commands, which may read keys that --db and --match leave out; import it into an empty "
-                 "cluster, export that, and select from the backup");
-  }
   has_commands = true;
   CommandReader reader(begin.offset);
-  for (std::string bytes = std::move(begin.bytes_after); !bytes.empty();) {
+  if (limit != nullptr) {
+    reader.follow_timestamps([this](Millis time) {
+      limit->note_timestamp(time);
+      return !limit->is_reached();
+    });
+  }
+  const auto is_reached = [this] { return limit != nullptr && limit->is_reached(); };
+  for (std::string bytes = std::move(begin.bytes_after); !bytes.empty() && !is_reached();) {
     Status fed = reader.feed(bytes, [this](std::span<const std::string_view> words) { return take_command(words); });
     if (!fed.ok()) return in_file(file.input.path, fed);
     Result<std::string> piece = source();
@@ -110,7 +111,7 @@ Status FileSurvey::read_commands(RdbEnd begin, const engine::RdbSource& source) 
     bytes = *std::move(piece);
   }
   file.commands_end = reader.committed();
-  if (reader.committed() == reader.fed()) return {};
+  if (reader.committed() == reader.fed() || is_reached()) return {};
   const std::string torn = concat("it ends with an incomplete command or transaction at byte ", reader.committed());
   if (role_ == FileRole::part) return fault(ErrorCode::corrupt, concat(torn, ", but it is not the last file"));
   warnings.push_back(concat(printable(file.input.path), ": ", torn, "; the import leaves out the last ",
@@ -128,7 +129,7 @@ Status FileSurvey::take(const engine::RdbRecord& record) {
   if (record.kind == Kind::note) noted.set(record.slot);
   if (record.kind == Kind::aux) take_aux(record.key, record.text);
   if (record.kind == Kind::module_aux && modules.size() < kNotedModulesMax) modules.insert(record.text);
-  if (record.kind != Kind::unsupported) return {};
+  if (record.kind != Kind::unsupported || !is_selected(record, checks_.selection)) return {};
   const std::string key = concat("the key ", quoted_name(record.key), " in database ", record.db);
   if (!checks_.skip_unsupported) {
     return fault(ErrorCode::invalid_argument, concat(key, " has a type that Chainring does not support: ", record.text,
@@ -139,6 +140,10 @@ Status FileSurvey::take(const engine::RdbRecord& record) {
 }
 
 Status FileSurvey::take_key(const engine::RdbRecord& record) {
+  if (record.value.type == engine::ValueType::stream && !(record.first && record.last)) {
+    file.long_streams[record.offset].add_without_entries(record.value.stream);  // commands may need any key
+  }
+  if (!is_selected(record, checks_.selection)) return {};
   if (record.db >= engine::kDatabaseCount) {
     return fault(ErrorCode::invalid_argument,
                  concat("the key at byte ", record.offset, " is in database ", record.db,
@@ -151,9 +156,6 @@ Status FileSurvey::take_key(const engine::RdbRecord& record) {
     checks_.on_skipped(concat("skipping the key ", quoted_name(record.key), " in database ", record.db,
                               ", which is too large for a lock"));
   }
-  if (record.value.type == engine::ValueType::stream && !(record.first && record.last)) {
-    file.long_streams[record.offset].add_without_entries(record.value.stream);
-  }
   return {};
 }
 
@@ -161,6 +163,8 @@ void FileSurvey::take_aux(std::string_view name, std::string_view text) {
   uint64_t bound = 0;
   if (name == "aof-base") {
     is_base_ = text == "1";
+  } else if (name == "ctime" && limit != nullptr) {
+    if (const std::optional<Millis> made_at = parse_seconds(text)) limit->note_snapshot(*made_at);
   } else if (name == "repl-stream-db") {
     file.stream_db = parse_uint(text).value_or(0);
   } else if (name == "chainring-token-bound") {
@@ -193,6 +197,7 @@ Status FileSurvey::take_restore(std::string_view key, std::string_view payload) 
 }
 
 Status FileSurvey::take_command(std::span<const std::string_view> words) {
+  if (limit != nullptr) limit->note_command();
   const Result<LoggedCommand> command = classify_logged(words);
   if (!command) return command.status();
   if (command->kind == LoggedCommand::Kind::unsupported && !checks_.skip_unsupported) return unsupported_command(words);
@@ -205,8 +210,8 @@ Status FileSurvey::take_command(std::span<const std::string_view> words) {
                    "old server rewrite its file with BGREWRITEAOF, or import its RDB file")};
   }
   // The size of a lock that other commands build is known only at the end of the replay.
-  const bool is_large = command->spec->id == protocol::CommandId::set && checks_.locks.has(words[1]) &&
-                        !checks_.locks.fits(words[1], words[2]);
+  const bool is_large = command->spec->id == protocol::CommandId::set && checks_.selection.is_all() &&
+                        checks_.locks.has(words[1]) && !checks_.locks.fits(words[1], words[2]);
   return is_large && !checks_.skip_unsupported ? checks_.locks.too_large(words[1]) : Status();
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "transfer/import_plan.h"
+#include "transfer/time_limit.h"
 
 namespace chainring::transfer {
 
@@ -35,12 +36,13 @@ class FileSurvey {
   FileSurvey(const ImportChecks& checks, FileRole role, bool follows_other_server)
       : checks_(checks), role_(role), follows_other_server_(follows_other_server) {}
 
-  // Fills the members below. REQUIRES: `file.input` and `file.left_out` are set, and it is the first call.
+  // Fills the members below. REQUIRES: `limit`, `file.input` and `file.left_out` are set; it is the first call.
   [[nodiscard]] Status read(const engine::RdbSource& source);
 
+  TimeLimit* limit = nullptr;  // of the file's server, for `--until`; not owned
   ImportFile file;
-  ImportSlots slots, noted;  // that it has; that have the intent record of a transaction
-  uint64_t keys = 0;
+  ImportSlots slots, noted;   // that it has; that have the intent record of a transaction
+  uint64_t keys = 0;          // that are selected
   bool has_commands = false;  // it is an append-only file, or a part of one
   uint64_t token_bound = 0;
   std::set<std::string> modules;

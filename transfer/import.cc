@@ -8,12 +8,14 @@
 #include "console/command_error.h"
 #include "console/print.h"
 #include "console/progress_display.h"
+#include "io/date_text.h"
 #include "io/real_clock.h"
 #include "server/config/environment.h"
 #include "transfer/follow/follow.h"
 #include "transfer/import_requests.h"
 #include "transfer/import_target.h"
 #include "transfer/pipeline.h"
+#include "transfer/replay/local_replay.h"
 #include "transfer/replay/replay.h"
 #include "transfer/restore_config.h"
 #include "transfer/scan/scan_copy.h"
@@ -155,12 +157,27 @@ Result<ImportTotals> replay_files(ImportTarget& target, const ImportPlan& plan, 
   return replay.totals();
 }
 
+// [import-selects]
+Result<ImportPlan> plan_files(const std::vector<std::string>& paths, const ImportChecks& checks) {
+  Result<ImportPlan> whole = plan_import(paths, checks);
+  if (!whole || !whole->has_commands || checks.selection.is_all()) return whole;
+  const Result<InputFile> replayed = replay_locally(*whole, checks);
+  Result<ImportPlan> plan = replayed ? plan_snapshots({*replayed}, checks) : replayed.status();
+  if (!plan) return plan;
+  plan->fingerprint = whole->fingerprint;
+  plan->token_bound = whole->token_bound;
+  plan->notes = whole->notes;
+  plan->warnings.insert(plan->warnings.begin(), whole->warnings.begin(), whole->warnings.end());
+  return plan;
+}
+
 Status import_files(ImportTarget& target, const ImportCommand& command) {
   const Micros begun = io::read_mono();
   const Result<ImportPlan> plan = target.plan(command.skip_unsupported, [&](ImportChecks checks) {
     checks.keeps_config = command.keep_config;
     checks.selection = command.selection;
-    return plan_import(command.paths, checks);
+    checks.until = command.until;
+    return plan_files(command.paths, checks);
   });
   if (!plan) return plan.status();
   const Result<ImportTotals> totals =
@@ -219,6 +236,7 @@ int run_import(const ImportCommand& command) {
 struct ImportArguments {
   ImportCommand command;
   std::optional<std::string> from_url;
+  std::optional<std::string> until;
   client::TlsOptions from_tls;
 };
 
@@ -228,6 +246,11 @@ Result<console::Invocation> import_invocation(ImportArguments& given) {
   const auto is_url = [](const std::string& path) { return path.find("://") != std::string::npos; };
   if (std::ranges::any_of(given.command.paths, is_url)) return misused("a URL is no PATH; put --from before it");
   if (std::ranges::count(given.command.paths, "-") > 1) return misused("standard input can be read only once");
+  if (given.until) {
+    given.command.until = io::parse_date(*given.until);
+    if (!given.command.until)
+      return misused("--until takes a time such as 2027-01-06T07:00:03Z, or seconds since 1970");
+  }
   if (!given.from_url) {
     if (given.command.paths.empty()) return misused("PATH is required, unless --from names a server");
     return console::Invocation(given.command, run_import);
@@ -288,6 +311,10 @@ console::CommandParser define_import(console::CommandBuilder app) {
                  "Restore only the keys that match this pattern of SCAN, and leave the rest of the cluster alone.")
       .type_name("PATTERN")
       .excludes(flush)
+      .excludes(from);
+  app.add_option("--until", given->until,
+                 "Leave out the commands of append-only files from this second on. Without a zone, it is local time.")
+      .type_name("TIME")
       .excludes(from);
   app.add_flag("--keep-config", given->command.keep_config,
                "Do not restore the lock patterns, placement rules, settings and scripts of a backup.")

@@ -23,6 +23,7 @@ struct ImportCommand : client::ClusterOptions {
   bool replace = false;                       // the cluster may have keys
   bool flush = false;                         // empty the cluster first
   KeySelection selection;                     // only with `paths`, and without `flush`
+  std::optional<Millis> until;                // only with `paths`
   bool skip_unsupported = false;
   bool keep_config = false;  // do not apply the rules, settings and scripts of a backup
   bool cut_over = false;     // do not ask before the old server is closed

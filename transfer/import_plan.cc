@@ -8,6 +8,7 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "io/date_text.h"
 #include "transfer/config_changes.h"
 #include "transfer/file_survey.h"
 #include "transfer/input/directory_search.h"
@@ -43,8 +44,10 @@ class ImportPlanner {
  public:
   explicit ImportPlanner(ImportChecks checks) : checks_(std::move(checks)) {
     plan_.keeps_config = checks_.keeps_config;
-    if (const auto& [db, pattern] = checks_.selection; db || pattern)
-      plan_.fingerprint = std::hash<std::string>()(concat(db.value_or(-1), ' ', pattern.value_or("*")));
+    if (const auto& [db, pattern] = checks_.selection; db || pattern || checks_.until) {
+      plan_.fingerprint =
+          std::hash<std::string>()(concat(db.value_or(-1), ' ', checks_.until.value_or(0), ' ', pattern.value_or("*")));
+    }
   }
 
   Status add_paths(const std::vector<std::string>& paths) {
@@ -57,11 +60,17 @@ class ImportPlanner {
         directories.push_back(path);
         continue;
       }
+      if (checks_.until) limit_.emplace(*checks_.until);
       if (Status added = parts->empty() ? add_file(path, FileRole::alone) : add_parts(*parts); !added.ok())
         return added;
+      if (Status known = limit_ ? note_last_change(path) : Status(); !known.ok()) return known;
       has_earlier_server_ = true;
     }
     if (directories.empty()) return {};
+    if (checks_.until) {
+      return in_file(directories.front(),
+                     {ErrorCode::invalid_argument, "it is not an append-only directory, which --until needs"});
+    }
     if (directories.size() == paths.size()) return add_directories(directories);
     return in_file(directories.front(), {ErrorCode::invalid_argument,
                                          "it is not an append-only directory, and the directories of nodes cannot be "
@@ -81,6 +90,7 @@ class ImportPlanner {
     };
     FileSurvey survey(checks_, role, has_earlier_server_);
     survey.file.input = input;
+    if (limit_) survey.limit = &*limit_;
     if (role == FileRole::slots) survey.file.left_out = covered_;
     Status read = survey.read(source);
     if (!read.ok() || (role == FileRole::slots && survey.slots.none() && covered_.any())) return read;
@@ -92,12 +102,13 @@ class ImportPlanner {
     plan_.token_bound = std::max(plan_.token_bound, survey.token_bound);
     plan_.modules.merge(survey.modules);
     plan_.warnings.insert(plan_.warnings.end(), survey.warnings.begin(), survey.warnings.end());
+    survey.file.selection = checks_.selection;
     plan_.files.push_back(std::move(survey.file));
     return {};
   }
 
   ImportPlan finish() && {
-    if (!checks_.selection.is_all() && plan_.keys == 0)
+    if (!checks_.selection.is_all() && plan_.keys == 0 && !plan_.has_commands)
       plan_.warnings.emplace_back("no key in the files is selected by --db and --match");
     warn_of(noted_, "that may contain only a part of a transaction");
     return std::move(plan_);
@@ -171,8 +182,16 @@ class ImportPlanner {
   Status add_parts(const std::vector<std::string>& parts) {
     for (const std::string& part : parts) {
       Status added = add_file(part, &part == &parts.back() ? FileRole::last_part : FileRole::part);
-      if (!added.ok()) return added;
+      if (!added.ok() || (limit_ && limit_->is_reached())) return added;
     }
+    return {};
+  }
+
+  Status note_last_change(const std::string& path) {
+    const Result<Millis> changed_at = limit_->last_change();
+    if (!changed_at) return in_file(path, changed_at.status());
+    plan_.notes.push_back(concat(printable(path), ": the last change that is imported is from ",
+                                 io::utc_text(*changed_at), limit_->is_reached() ? "" : ", and there is no later one"));
     return {};
   }
 
@@ -303,6 +322,7 @@ class ImportPlanner {
 
   ImportChecks checks_;
   ImportPlan plan_;
+  std::optional<TimeLimit> limit_;  // of the server whose files are being added
   std::vector<Candidate> candidates_;
   std::vector<Damaged> damaged_;
   std::vector<std::string> map_files_;

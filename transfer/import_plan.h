@@ -39,7 +39,7 @@ struct ImportFile {
 struct ImportPlan {
   std::vector<ImportFile> files;
   uint64_t keys = 0;
-  uint64_t fingerprint = 0;       // of the selection, and of the files' contents in their order
+  uint64_t fingerprint = 0;       // of the selection, the time limit, and the files' contents in their order
   size_t missing_slots = 0;       // that no file in the directories has
   bool has_commands = false;      // some file is an append-only file
   uint64_t token_bound = 0;       // no fencing token of the exported clusters is greater; 0 for other files
@@ -52,10 +52,11 @@ struct ImportPlan {
 
 struct ImportChecks {
   LockNames locks;
-  engine::BackupConfig rules;  // of the cluster; with the config of a backup, they replace `locks`
-  bool keeps_config = false;   // the config of a backup will not be applied
-  KeySelection selection;      // unless it is all, the plan has no config, no functions and no commands
-  Millis now = 0;              // the size of a lock that has expired by this time of day does not matter
+  engine::BackupConfig rules;   // of the cluster; with the config of a backup, they replace `locks`
+  bool keeps_config = false;    // the config of a backup will not be applied
+  KeySelection selection;       // unless it is all, the plan has no config, and its commands must not be sent
+  std::optional<Millis> until;  // of day; commands from this time on are left out
+  Millis now = 0;               // the size of a lock that has expired by this time of day does not matter
   // Whether the plan may have keys of unknown types, locks that are too large, and unknown commands.
   bool skip_unsupported = false;
   std::function<void(std::string_view line)> on_skipped = [](std::string_view) {};  // for each such key

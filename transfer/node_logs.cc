@@ -2,7 +2,6 @@
 
 #include "base/text.h"
 #include "engine/keyspace/key_store.h"
-#include "engine/rdb/slot_file.h"
 #include "node/disk/log_replay.h"
 #include "node/disk/map_format.h"
 
@@ -106,21 +105,14 @@ void NodeLogs::convert(ImportSlots wanted, Millis after, const TakeFile& take) {
 
 // The same log always gives the same bytes, so an interrupted import can resume.
 Result<InputFile> NodeLogs::write_slot_file(const NodeLog& log, std::span<const Slot> slots, protocol::Cut cut) {
-  const Result<std::shared_ptr<TemporaryFile>> file = TemporaryFile::create();
-  if (!file) return file.status();
   engine::Database database({.hash_seed = log.last_file.writer});
   // The slots were chosen by their size in the log, so compressed values have to stay that small.
   database.store().reshaper().set_received_bytes_max(UINT64_MAX);
   node::LogReplay replay(input_in(log.directory), log.survey, database, cut);
   replay.replay({slots.begin(), slots.end()});
   if (!replay.failed().empty()) return Status(ErrorCode::corrupt, replay.trouble());
-  Status written;
-  engine::SlotFileWriter writer(database, pacer_, {}, [&](const std::string& bytes) {
-    if (written.ok()) written = (*file)->append(bytes);
-  });
-  for (const Slot slot : slots) writer.add(slot, {});
-  writer.finish();
-  if (!written.ok()) return written;
+  const Result<std::shared_ptr<TemporaryFile>> file = save_slots(database, slots);
+  if (!file) return file.status();
   return InputFile{log.path(), *file};
 }
 

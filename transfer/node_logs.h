@@ -6,6 +6,7 @@
 
 #include "node/disk/log_survey.h"
 #include "transfer/import_plan.h"
+#include "transfer/input/saved_slots.h"
 
 namespace chainring::transfer {
 
@@ -40,9 +41,6 @@ class NodeLogs {
 
  private:
   using Choice = std::map<size_t, std::vector<Slot>>;  // by the index in `found`
-  struct NoPauses final : engine::Pacer {
-    void pace(size_t /*elements*/) override {}
-  };
 
   [[nodiscard]] node::LogInput input_in(const std::string& directory);
   [[nodiscard]] Choice choose(const ImportSlots& wanted, Millis after) const;

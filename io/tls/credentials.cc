@@ -1,12 +1,12 @@
 #include "io/tls/credentials.h"
 
 #include <algorithm>
-#include <ctime>
 #include <system_error>
 #include <utility>
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "io/date_text.h"
 #include "io/real_clock.h"
 #include "io/tls/certificate_watch.h"
 
@@ -15,14 +15,6 @@ namespace {
 
 constexpr std::string_view kFailureLabels[] = {"certificate", "peer_key", "timeout", "closed", "protocol"};
 static_assert(std::size(kFailureLabels) == static_cast<size_t>(TlsFailure::Reason::count_));
-
-std::string utc_text(Millis wall) {
-  const std::time_t seconds = wall / 1000;
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 64> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &parts)};
-}
 
 std::string describe_validity(const Certificates& certificates, std::string_view file, Millis wall) {
   const std::string subject = concat("tls-cert-file: the certificate in '", printable(file), "' ");

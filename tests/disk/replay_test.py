@@ -1,6 +1,6 @@
 """`chainring import` of append-only files, and `chainring import --from` a running server.
 
-[import-follows] [import-once] [import-locks-last] [cut-over]
+[import-follows] [import-once] [import-locks-last] [cut-over] [import-selects] [import-until]
 
 CHAINRING_TEST_SERVER names another server program than Debian's redis-server, such as Redis 8.8 or Valkey 9.1.
 CHAINRING_TEST_WRITE_RATE and CHAINRING_TEST_WRITE_COUNT set the writes per second of the test under load, and how many
@@ -21,7 +21,7 @@ import time
 import unittest
 
 from harness import Client, RedisError, RedisServer, wait_for
-from import_test import LATER, LIBRARY, Transfer
+from import_test import ELEMENTS, LATER, LIBRARY, Transfer
 
 WRITE_RATE = int(os.getenv("CHAINRING_TEST_WRITE_RATE", "2000"))
 WRITE_COUNT = int(os.getenv("CHAINRING_TEST_WRITE_COUNT", "1000"))
@@ -118,6 +118,38 @@ class AppendOnly(Replaying):
             for part in self.file.glob("*.[ra][do][bf]"):
                 self.assertIn("import the whole directory", self.chainring("import", part, "--flush", status=1))
             self.redis.call("CONFIG", "SET", "appendonly", "no")
+
+    def test_a_selection_has_what_commands_made_of_other_keys(self):
+        for preamble in ("yes", "no"):
+            self.redis.pipeline([("XADD", "long", f"{i + 1}-1", "f", one) for i, one in enumerate(ELEMENTS)])
+            self.begin_log(preamble)
+            self.redis.call("MOVE", "long", 5)
+            self.assertIn("imported 1 key", self.load("--db", "5", "--replace"))
+            self.write_history()
+            self.redis.call("CONFIG", "SET", "appendonly", "no")
+            self.flush()
+            wanted = {key: value for key, value in everything(self.redis).items() if not key[1].startswith(b"lock:")}
+            self.load("--db", "2")
+            self.assertEqual(everything(self.ours), {key: value for key, value in wanted.items() if key[0] == 2})
+            self.load("--match", "*", "--replace")
+            self.assertEqual(everything(self.ours), wanted)
+
+    def test_a_database_comes_back_as_it_was_before_its_flush(self):
+        self.redis.call("SET", "in-base", 1)
+        self.begin_log("yes")
+        self.redis.call("SET", "in-log", 1)
+        written_in = self.redis.call("TIME")[0]
+        wait_for("the next second", lambda: self.redis.call("TIME")[0] != written_in)
+        self.redis.pipeline([("FLUSHDB",), ("SET", "later", 1)])
+        log = next(self.file.glob("*.incr.aof")).read_bytes()
+        flushed_in = re.findall(rb"#TS:(\d+)", log[:log.index(b"FLUSHDB")])[-1].decode()
+        self.assertIn("the last change that is imported", self.load("--until", flushed_in))
+        self.assertCountEqual(self.ours.call("KEYS", "*"), [b"in-base", b"in-log"])
+        self.ours.call("FLUSHDB")
+        self.load("--until", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(int(flushed_in))), "--db", "0")
+        self.assertCountEqual(self.ours.call("KEYS", "*"), [b"in-base", b"in-log"])
+        self.assertRegex(self.load("--until", "2020-01-01 10:00:00", "--flush", status=1), "too early.*\nnothing was")
+        self.assertIn("--until takes a time", self.load("--until", "yesterday", status=2))
 
     def test_a_base_is_known_without_its_name_and_may_be_the_preamble_of_a_file(self):
         self.redis.call("MSET", "a", 1, "b", 1)

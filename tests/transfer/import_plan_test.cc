@@ -1,5 +1,6 @@
 #include "transfer/import_plan.h"
 
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 #include "base/world/log_frame.h"
 #include "engine/ops.h"
@@ -204,6 +205,33 @@ TEST_CASE("plan_import: takes only the selected keys", "[import-selects]") {
   CHECK(keys_of(plan_for({{}, "a*"})) == Lines{"a1", "a2"});
   CHECK(keys_of(plan_for({2, "a*"})) == Lines{"a2"});
   CHECK(plan_for({2, {}})->fingerprint != plan_for({0, {}})->fingerprint);
+}
+
+TEST_CASE("plan_import: ends the commands before a time, and only if the rest is earlier", "[import-until]") {
+  const TempDirectory directory;
+  const auto commands_before = [&](int64_t second, const Lines& lines) {
+    std::string bytes, names;
+    for (const std::string& line : lines) {
+      line.starts_with('#') ? append_text(bytes, line, "\r\n")
+                            : protocol::append_request(bytes, split_exactly(line, ' '));
+    }
+    const std::string path = concat(directory.path(), "/log.aof");
+    REQUIRE(io::write_file(path, bytes).ok());
+    ImportChecks checks;
+    checks.until = second * kMillisPerSecond;
+    const Result<ImportPlan> plan = plan_import({path}, checks);
+    if (!plan) return std::string(plan.status().message());
+    REQUIRE(read_planned(plan->files.at(0), {}, [&](std::span<const std::string_view> words) {
+              names += words.back();
+              return Status();
+            }).ok());
+    return names;
+  };
+  const Lines log = {"DEL a", "#TS:5", "DEL b", "MULTI", "DEL c", "#TS:6", "DEL d", "EXEC", "#TS:7", "JSON.DEL e"};
+  CHECK(contains(commands_before(5, log), "the first known time of the data is 1970-01-01 00:00:05 UTC"));
+  CHECK(commands_before(6, log) == "ab");
+  CHECK(commands_before(7, log) == "abMULTIcdEXEC");
+  CHECK(contains(commands_before(7, {"DEL a"}), "--until needs timestamps"));
 }
 
 TEST_CASE("read_planned: refuses a file that has changed since it was checked") {

@@ -6,11 +6,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 
 #include "base/result.h"
+#include "base/time.h"
 #include "protocol/resp.h"
 
 namespace chainring::transfer {
@@ -23,13 +25,19 @@ using TakeCommand = std::function<Status(std::span<const std::string_view> words
   return bytes.starts_with('*') || bytes.starts_with('#');
 }
 
+// A time as Redis writes it into its files, in seconds since 1970.
+[[nodiscard]] std::optional<Millis> parse_seconds(std::string_view text);
+
 class CommandReader {
  public:
   // All offsets count from `offset`, which is that of the first byte.
   explicit CommandReader(uint64_t offset = 0) : offset_(offset), committed_(offset) {}
 
-  // Gives `take` each command that the bytes complete. Annotations, such as "#TS:1700000000", are passed over. An error
-  // names the offset of the command. REQUIRES: no error so far.
+  // `goes_on` gets the time of each annotation such as "#TS:1700000000". If it returns false, the rest is ignored.
+  void follow_timestamps(std::function<bool(Millis)> goes_on) { goes_on_ = std::move(goes_on); }
+
+  // Gives `take` each command that the bytes complete. Annotations are passed over. An error names the offset of the
+  // command. REQUIRES: no error so far.
   [[nodiscard]] Status feed(std::string_view bytes, const TakeCommand& take);
 
   // The end of all bytes so far.
@@ -45,6 +53,8 @@ class CommandReader {
   uint64_t offset_;  // of `unread_`
   uint64_t committed_;
   bool in_transaction_ = false;
+  std::function<bool(Millis)> goes_on_;
+  bool has_stopped_ = false;
   protocol::RequestParser parser_;
 };
 

@@ -1,0 +1,28 @@
+#include "transfer/time_limit.h"
+
+#include "base/text.h"
+#include "io/date_text.h"
+
+namespace chainring::transfer {
+
+void TimeLimit::note_command() {
+  if (!has_timestamp_) latest_.reset();
+}
+
+void TimeLimit::note_timestamp(Millis time) {
+  has_timestamp_ = true;
+  (time < until_ ? latest_ : reached_at_) = time;
+}
+
+Result<Millis> TimeLimit::last_change() const {
+  if (latest_ && *latest_ < until_) return *latest_;
+  if (!latest_ && !reached_at_) {
+    return Status(ErrorCode::invalid_argument,
+                  "--until needs timestamps, which Redis writes with `aof-timestamp-enabled yes`");
+  }
+  return Status(ErrorCode::invalid_argument,
+                concat("--until is too early, because the first known time of the data is ",
+                       io::utc_text(latest_ ? *latest_ : *reached_at_)));
+}
+
+}  // namespace chainring::transfer
