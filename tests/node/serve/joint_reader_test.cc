@@ -22,6 +22,20 @@ struct SnapshotAsker {
       protocol::kRequestSpans | protocol::kRequestTransaction | protocol::kRequestSingle | protocol::kRequestAnyMember;
 };
 
+uint64_t ask_quiet_time(Scene& scene, ConnId router, std::string_view key, uint64_t answered_below = 0) {
+  std::string body = encode(protocol::JointRead{{{protocol::slot_of(key), 1, answered_below}}});
+  protocol::append_request(body, std::vector<std::string_view>{"GET", key});
+  constexpr uint16_t kFlags =
+      protocol::kRequestSpans | protocol::kRequestAnyMember | protocol::SlotsRequest::kWantsQuiet;
+  scene.send(router, protocol::FrameType::slots_request, protocol::SlotsRequest{9, 0, kFlags, {}}, body);
+  const std::string answer = scene.slots_answers(router).at(0).body;
+  std::string_view reply;
+  ByteReader reader(answer);
+  reader(reply);
+  REQUIRE_FALSE(reply.empty());
+  return reader.varint();
+}
+
 TEST_CASE("JointReader: a member answers only with values that are committed now", "[snapshot-read][lease-check]") {
   Middle middle;
   Scene& scene = middle.scene;
@@ -60,22 +74,26 @@ TEST_CASE("JointReader: a key is never quiet while it moves", "[quiet-snapshot]"
   };
   scene.table(1, {kSelf});
   const ConnId router = scene.router();
-  const auto quiet_time = [&](std::string_view key) {
-    std::string body = encode(protocol::JointRead{{{protocol::slot_of(key), 1}}});
-    protocol::append_request(body, std::vector<std::string_view>{"GET", key});
-    const protocol::SlotsRequest head{9, 0, protocol::kRequestSpans | protocol::SlotsRequest::kWantsQuiet, {}};
-    scene.send(router, protocol::FrameType::slots_request, head, body);
-    const std::string answer = scene.slots_answers(router).at(0).body;
-    std::string_view reply;
-    ByteReader reader(answer);
-    reader(reply);
-    REQUIRE_FALSE(reply.empty());
-    return reader.varint();
-  };
+  const auto quiet_time = [&](std::string_view key) { return ask_quiet_time(scene, router, key); };
   CHECK(quiet_time("stays:1") == 0);  // the first question starts the table
   scene.pass(100'000);
   CHECK(quiet_time("stays:1") > 0);
   CHECK(quiet_time("moves:1") == 0);
+}
+
+TEST_CASE("JointReader: a write that only its router knows as committed is new to others", "[quiet-snapshot]") {
+  Middle middle;
+  Scene& scene = middle.scene;
+  const ConnId writer = scene.router(), other = scene.router(kRouter + 1);
+  ask_quiet_time(scene, other, "a");
+  scene.pass(100'000);
+  const std::string ops = set_op("a", "1");
+  protocol::Record written = record(protocol::slot_of("a"), 1, "a", ops);
+  written.sender = kRouter;
+  written.number = 1;
+  scene.send(middle.head, protocol::FrameType::records, protocol::Records{{written}});
+  CHECK(ask_quiet_time(scene, writer, "a", 2) > 0);
+  CHECK(ask_quiet_time(scene, other, "a") == 0);
 }
 
 TEST_CASE("JointReader: declines what writes or takes long", "[short-turns]") {
