@@ -42,16 +42,14 @@ function runKeyv() {
   const KeyvRedis = require('@keyv/redis').default;
   const keyv = new Keyv(new KeyvRedis(URLS[0]));
   keyv.on('error', fail);
-  const connected = keyv.store.getClient();
   return URLS.map(async (_, worker) => {
-    await connected;
     let step = 0;
     do {
       const keys = Array.from({ length: ENTRIES }, (_, index) => `page:${worker}:${step}:${index}`);
       const values = keys.map((key) => key.padEnd(100));
       await keyv.setMany(keys.map((key, index) => ({ key, value: values[index] })));
       assert.deepStrictEqual(await keyv.getMany(keys), values);
-      assert.ok(await keyv.deleteMany(keys));
+      assert.deepStrictEqual(await keyv.deleteMany(keys), keys.map(() => true));
     } while (record(worker, worker, step++));
   });
 }

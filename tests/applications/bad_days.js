@@ -19,21 +19,18 @@ const bySentinel = {
 };
 const ignore = () => {};
 
-// The client-side cache of node-redis, which tracks the keys that it reads. The library ignores an invalidation that
-// arrives with the reply to a read from its offline queue, so that queue is off.
+// The client-side cache of node-redis, which tracks the keys that it reads.
 function trackingCache() {
-  const client = createClient({
-    socket: { host: ownHost, port }, password, RESP: 3, clientSideCache: { ttl: 0 }, disableOfflineQueue: true,
-  });
+  const client = createClient({ socket: { host: ownHost, port }, password, clientSideCache: { ttl: 0 } });
   client.on('error', ignore).connect().catch(ignore);
   return (key) => client.get(key);
 }
 
 // The recipe of Redis' manual for RESP2: one connection hears of all changes, and another one reads. A read that an
-// invalidation has overtaken is not cached.
+// invalidation has overtaken is not cached. The listener needs RESP2, because ioredis drops the invalidations of RESP3.
 function broadcastCache(options) {
   const reader = new Redis(options).on('error', ignore);
-  const listener = new Redis({ ...options, autoResubscribe: false }).on('error', ignore);
+  const listener = new Redis({ ...options, protocol: 2, autoResubscribe: false }).on('error', ignore);
   const values = new Map();
   let listens = false;
   listener.on('close', () => { listens = false; values.clear(); });

@@ -16,7 +16,7 @@ async function playKeyv() {
   keyv.on('error', (error) => { throw error; });
   await keyv.setMany(keys.map((key, i) => ({ key, value: { i }, ttl: 60000 })));
   assert.deepStrictEqual(await keyv.getMany(keys), keys.map((_, i) => ({ i })));
-  assert.ok(await keyv.deleteMany(keys));
+  assert.deepStrictEqual(await keyv.deleteMany(keys), keys.map(() => true));
   assert.strictEqual(await keyv.get(keys[0]), undefined);
   await keyv.disconnect();
 }
@@ -27,7 +27,7 @@ async function playCacheManager() {
   await cache.mset(keys.map((key, i) => ({ key, value: i, ttl: 60000 })));
   assert.deepStrictEqual(await cache.mget(keys), keys.map((_, i) => i));
   await cache.mdel(keys);
-  assert.strictEqual(await cache.get(keys[0]) ?? null, null);
+  assert.strictEqual(await cache.get(keys[0]), undefined);
   await cache.disconnect();
 }
 

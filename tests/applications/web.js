@@ -7,8 +7,9 @@ const express = require('express');
 const session = require('express-session');
 const Redis = require('ioredis');
 const { createClient } = require('redis');
-const { RedisStore } = require('connect-redis');
 const { RateLimiterRedis } = require('rate-limiter-flexible');
+// connect-redis offers its name only to `import`, which does not search NODE_PATH.
+const { RedisStore } = require(`${process.env.NODE_PATH}/connect-redis/dist/connect-redis.js`);
 
 const router = process.env.ROUTER_URL;
 

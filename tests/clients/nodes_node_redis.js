@@ -40,7 +40,11 @@ async function manySlots(checks, cluster) {
     }
   }
   checks.equal('SCAN of all nodes', [...found].sort(), keys.sort());
-  await checks.refused('MGET', cluster.mGet(['a', 'b']), "CROSSSLOT Keys in request don't hash to the same slot");
+  // The cluster client splits an MGET by slot, so only the client of one node can show that the node refuses it.
+  checks.equal('MGET', await cluster.mGet(keys), keys.map((key) => `value of ${key}`));
+  const node = await cluster.nodeClient(cluster.masters[0]);
+  await checks.refused('MGET at a node', node.mGet(['a', 'b']),
+    "CROSSSLOT Keys in request don't hash to the same slot");
   const deleted = await Promise.all(keys.map((key) => cluster.del(key)));
   checks.equal('DELs', deleted, keys.map(() => 1));
 }

@@ -1,6 +1,6 @@
 'use strict';
-// Replies of all kinds as ioredis gives them, which speaks RESP2 only. Each expectation is what it gets from a
-// redis-server.
+// Replies of all kinds as ioredis gives them, which by default is the same in RESP2 and RESP3. Each expectation is what
+// it gets from a redis-server.
 
 const Redis = require('ioredis');
 const { collect } = require('./checks.js');

@@ -1,5 +1,5 @@
 'use strict';
-// ioredis against a router.
+// ioredis against a router; its argument is the version of RESP, 2 or 3.
 
 const { readFileSync } = require('node:fs');
 const Redis = require('ioredis');
@@ -7,10 +7,11 @@ const { Checks, setting } = require('./checks.js');
 const replies = require('./replies_ioredis.js');
 
 const port = Number(setting('ROUTER_PORT'));
+const protocol = Number(process.argv[2]);
 const PIPELINE = 10000;
 
 function connect(options = {}) {
-  const redis = new Redis({ port, host: '127.0.0.1', ...options });
+  const redis = new Redis({ port, host: '127.0.0.1', protocol, ...options });
   redis.on('error', () => {}); // every failure also rejects the command that a step waits for
   return redis;
 }
@@ -23,6 +24,7 @@ async function connecting(checks) {
   checks.equal('redis_mode', /redis_mode:(\w+)/.exec(info)[1], 'standalone');
   const me = await redis.client('INFO');
   checks.equal('lib-name', /lib-name=(\S*)/.exec(me)[1], 'ioredis');
+  checks.equal('resp', /resp=(\d)/.exec(me)[1], String(protocol)); // it would fall back to RESP2 silently
   checks.equal('db', /db=(\d+)/.exec(me)[1], '3');
   await redis.set('where', 'db3');
   await redis.select(0);
@@ -140,7 +142,7 @@ async function killedRouter(checks) {
   await redis.quit();
 }
 
-new Checks('ioredis').run(async (checks) => {
+new Checks(`ioredis RESP${protocol}`).run(async (checks) => {
   const redis = connect();
   await checks.step('connect', () => connecting(checks));
   await checks.step('every command on strings', () => checks.transcript((words) => redis.call(...words)));

@@ -13,7 +13,7 @@ TRANSCRIPT = os.path.join(FOLDER, "transcript.json")
 # Commands on keys that name none: the programs try them beside the transcript.
 NOT_IN_TRANSCRIPT = {"keys", "randomkey", "scan", "wait"}
 
-CLUSTER = Cluster("--routers", 5)  # one for each library, which kills it
+CLUSTER = Cluster("--routers", 6)  # one for each run of a library, which kills it
 
 
 def setUpModule():  # pylint: disable=invalid-name  # unittest's name
@@ -36,8 +36,11 @@ class Libraries(unittest.TestCase):
         with CLUSTER.client() as client:
             self.assertEqual(client.call("DBSIZE"), 0)
 
-    def test_ioredis(self):
-        self.play("r1", "router_ioredis.js")
+    def test_ioredis_resp2(self):
+        self.play("r1", "router_ioredis.js", "2")
+
+    def test_ioredis_resp3(self):
+        self.play("r6", "router_ioredis.js", "3")
 
     def test_node_redis_resp2(self):
         self.play("r2", "router_node_redis.js", "2")

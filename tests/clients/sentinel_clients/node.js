@@ -12,8 +12,7 @@ async function nodeRedis(RESP) {
     name: 'mymaster',
     RESP,
     sentinelRootNodes: sentinels,
-    // By default it tries forever to connect to a master that has died meanwhile, and never asks a Sentinel again.
-    nodeClientOptions: { password, socket: { reconnectStrategy: (retries) => (retries < 3 ? 100 : false) } },
+    nodeClientOptions: { password },
     sentinelClientOptions: {
       password: sentinelPassword, pingInterval: timeout / 4, socket: { socketTimeout: timeout },
     },
