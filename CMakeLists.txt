@@ -1,14 +1,16 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(STRINGS base/release.h release REGEX kChainringVersion)
 string(REGEX MATCH "[0-9]+[.][0-9]+[.][0-9]+" release "${release}")
 project(chainring VERSION ${release} LANGUAGES CXX)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS base/release.h)
 
-if(POLICY CMP0167)
-  cmake_policy(SET CMP0167 NEW)  # find Boost by its own configuration files
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "Chainring needs GCC 16, but ${CMAKE_CXX_COMPILER} is GCC ${CMAKE_CXX_COMPILER_VERSION}. "
+                      "docs/platforms.md says how to get it.")
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # the code has none, and the scan would preprocess each unit twice
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
@@ -33,11 +35,21 @@ set(CHAINRING_SANITIZE "" CACHE STRING "sanitizers for -fsanitize=, for example 
 if(CHAINRING_SANITIZE)
   add_compile_options(-O1 -fsanitize=${CHAINRING_SANITIZE} -fno-omit-frame-pointer -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${CHAINRING_SANITIZE})
+  # Sanitizers need the compiler's shared libraries, which the system may not know.
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libasan.so OUTPUT_VARIABLE runtime
+                  OUTPUT_STRIP_TRAILING_WHITESPACE)
+  file(REAL_PATH ${runtime} runtime)
+  cmake_path(GET runtime PARENT_PATH CMAKE_BUILD_RPATH)
   if(CHAINRING_SANITIZE STREQUAL thread AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-    # g++ 12 guesses wrong in the instrumented code.
+    # g++ guesses wrong in the instrumented code.
     add_compile_options(-Wno-array-bounds -Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-stringop-overread)
   endif()
+else()
+  # The hosts have an older C++ library than the compiler. So the program contains its own, and loads no shared library
+  # that is written in C++, because that would bring in a second one.
+  add_link_options(-static-libstdc++ -static-libgcc)
 endif()
+set(Boost_USE_STATIC_LIBS ON)
 
 # The package's program is compiled twice: what the first one notes of its work tells the compiler which code is used
 # (./dev package). Link-time optimization must stay off. With it, the functions that are marked gnu::flatten inline
@@ -48,7 +60,7 @@ if(CHAINRING_PROFILE STREQUAL record)
   add_link_options(-fprofile-generate)
 elseif(CHAINRING_PROFILE STREQUAL use)
   add_compile_options(-fprofile-use -fprofile-partial-training -Wno-missing-profile
-                      -Wno-stringop-overflow -Wno-array-bounds)  # g++ 12 sees overflows in paths that cannot be
+                      -Wno-stringop-overflow -Wno-array-bounds)  # g++ sees overflows in paths that cannot be
 endif()
 
 # On x86-64, g++ clears and copies a struct of more than 80 bytes with `rep stos` and `rep movs`. These instructions
@@ -75,10 +87,7 @@ endif()
 # A compiler that we have not tried may have new warnings, and these must not keep anybody from building. So no preset
 # sets this option. `./dev lint --warnings` checks that our own compiler has none.
 option(CHAINRING_WERROR "treat warnings as errors" OFF)
-add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor $<$<BOOL:${CHAINRING_WERROR}>:-Werror>
-                    # g++ 12 warns of overlaps in std::string that cannot be (GCC bug 105651), and its std::stable_sort
-                    # uses what its own headers call deprecated.
-                    $<$<CXX_COMPILER_ID:GNU>:-Wno-restrict> $<$<CXX_COMPILER_ID:Clang>:-Wno-deprecated-declarations>)
+add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor $<$<BOOL:${CHAINRING_WERROR}>:-Werror>)
 
 find_package(PkgConfig REQUIRED)
 include(cmake/modules.cmake)

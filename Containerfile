@@ -4,12 +4,18 @@
 # Debian 12 or 13.
 ARG BASE=debian:bookworm-slim
 
-# This stage depends only on two scripts, so a change of the sources does not install the compiler again.
+# The compiler and CMake must be newer than Debian's, so `./dev` installs them with this program.
+FROM mambaorg/micromamba:2 AS micromamba
+
+# This stage depends only on three scripts, so a change of the sources does not install the compiler again.
 FROM ${BASE} AS tools
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
+COPY --from=micromamba /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 WORKDIR /src
 COPY dev ./
-COPY cmake/packages.sh cmake/
+COPY cmake/packages.sh cmake/toolchain.sh cmake/
 RUN ./dev prepare
+ENV PATH=/src/build/toolchain/bin:$PATH
 
 FROM tools AS built
 # `release` compiles once. `profiled` compiles twice, for profile-guided optimization.

@@ -74,7 +74,7 @@ class Activity {
   static void swap_chain(const Activity*& other) { std::swap(current_, other); }
 
  private:
-// The destructor removes the pointer again, which g++ 12 does not always see.
+// The destructor removes the pointer again, which g++ does not always see.
 #pragma GCC diagnostic push
 #ifndef __clang__
 #pragma GCC diagnostic ignored "-Wdangling-pointer"

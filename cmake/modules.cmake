@@ -19,7 +19,7 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CHAINRING_PROFILE)
   endif()
 endif()
 if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_SANITIZE AND NOT CHAINRING_PROFILE)
-  # g++ 12 then sees overflows that cannot happen, where a long std::string is moved.
+  # g++ then sees overflows that cannot happen, where a long std::string is moved.
   set(no_false_overflows -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
   set(CHAINRING_OPTIONS_hottest --param=inline-unit-growth=120 ${no_false_overflows})
   if(CHAINRING_OPTIONS_warm)

@@ -13,7 +13,7 @@ readonly BOOST
 
 # The Debian packages that the build needs ...
 readonly BUILD_PACKAGES=(
-  build-essential g++ cmake ninja-build ccache mold pkg-config git python3
+  build-essential ninja-build ccache mold pkg-config git python3
   libevent-dev liburing-dev libxxhash-dev libhiredis-dev "libboost$BOOST-dev" "libboost-context$BOOST-dev"
   "libboost-json$BOOST-dev"
   libcli11-dev libtomlplusplus-dev libspdlog-dev libfmt-dev libjemalloc-dev libssl-dev
@@ -22,15 +22,15 @@ readonly BUILD_PACKAGES=(
 )
 # ... and what single verbs need beside it. Each test declares its own packages in CMake (cmake/tests.cmake).
 readonly PACKAGE_PACKAGES=(dpkg-dev file)
-readonly FORMAT_PACKAGES=(clang-format-19)
-readonly LINT_PACKAGES=(clang-tidy-19)
+readonly FORMAT_PACKAGES=(clang-format-22)
+readonly LINT_PACKAGES=(clang-tidy-22)
 readonly SCRIPT_LINT_PACKAGES=(flake8 mypy shellcheck)
 readonly DEBIAN_PACKAGES=(mmdebstrap rsync)
 readonly CONTAINER_PACKAGES=(
   buildah mmdebstrap umoci runc iproute2 iptables openssl python3-cryptography python3-redis python3-yaml prometheus
   debian-archive-keyring "${PACKAGE_PACKAGES[@]}"
 )
-readonly FUZZ_PACKAGES=(clang-19 libclang-rt-19-dev)
+readonly FUZZ_PACKAGES=(clang-22 libclang-rt-22-dev)
 
 as_root() {
   if [[ $(id -u) -eq 0 ]]; then
@@ -66,14 +66,12 @@ local_package_name() {
   esac
 }
 
-# Prints the packages that are not installed. A Node or npm from elsewhere counts as installed, because Debian's
-# packages would conflict with it.
+# Prints the packages that are not installed.
 missing_packages() {
   local package
   for package in "$@"; do
     package=$(local_package_name "$package")
     if [[ -z $package ]]; then continue; fi
-    if [[ $package == nodejs || $package == npm ]] && command -v "${package%js}" >/dev/null; then continue; fi
     if [[ $(dpkg-query -W -f='${db:Status-Status}' "$package" 2>/dev/null) != installed ]]; then
       echo "$package"
     fi
@@ -82,8 +80,8 @@ missing_packages() {
 
 explain_manual_installation() {
   if [[ $SYSTEM == ubuntu* ]]; then
-    echo "dev: Ubuntu ${SYSTEM#* } is too old: the build needs CMake 3.25, Boost 1.81 and g++ 12. Install these" \
-      "yourself, or use the container (docs/operations/containers.md)."
+    echo "dev: Ubuntu ${SYSTEM#* } is too old: the build needs Boost 1.81. Install it yourself, or use the" \
+      "container (docs/operations/containers.md)."
   fi
   echo "dev: packages are installed automatically only on Debian 12 and 13, and on Ubuntu 24.04 and later. If the" \
     "next step fails, install your system's equivalents of these packages (docs/platforms.md): $*"

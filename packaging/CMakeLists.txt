@@ -10,7 +10,10 @@ add_custom_target(chainring_pages DEPENDS chainring.1.gz completion.bash)
 add_dependencies(chainring chainring_pages)  # so that building the program is all that an installation needs
 
 # The notices of what is linked in, as the packages that it comes from have them.
-set(linked_in libcli11-dev libjemalloc-dev liblua5.1-0-dev libtomlplusplus-dev libxxhash-dev libzstd-dev lua-bitop-dev)
+# GCC's runtime libraries are in the program too, but their licence asks for no notice.
+find_package(Boost REQUIRED)
+set(linked_in libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libcli11-dev libfmt-dev libjemalloc-dev
+  liblua5.1-0-dev libspdlog-dev libtomlplusplus-dev libxxhash-dev libzstd-dev lua-bitop-dev)
 configure_file(debian/copyright.in copyright @ONLY)
 foreach(package ${linked_in})
   if(EXISTS /usr/share/doc/${package}/copyright)

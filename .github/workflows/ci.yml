@@ -38,6 +38,12 @@ jobs:
       - name: Let root use the checkout
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
 
+      # ./dev installs the compiler, CMake and Node.js with it.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+
       # A saved cache never changes. So each run saves its own, and starts from the newest one.
       - name: Restore the compiler cache
         id: ccache

@@ -29,6 +29,11 @@ jobs:
       - name: Check that the tag is the version in base/release.h
         run: grep -F "kChainringVersion = \"${GITHUB_REF_NAME#v}\"" base/release.h
 
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+
       - name: Make the files
         run: ./dev release
 
@@ -38,11 +43,6 @@ jobs:
           name: dist
           path: build/dist
           if-no-files-found: error
-
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
 
       - name: Test the files
         run: |

@@ -9,7 +9,7 @@ target_link_libraries(router_hiredis PRIVATE Boost::json PkgConfig::HIREDIS)
 
 add_test(NAME "clients: libraries" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_libraries.sh)
 set_tests_properties("clients: libraries" PROPERTIES TIMEOUT 300 FIXTURES_SETUP client_libraries)
-chainring_test_needs("clients: libraries" EXTENDED PACKAGES nodejs npm)
+chainring_test_needs("clients: libraries" EXTENDED PACKAGES nodejs)
 
 foreach(name router nodes tutorial caching locks sentinel logins)
   set(python ${Python3_EXECUTABLE})

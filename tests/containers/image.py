@@ -67,6 +67,18 @@ def build(*options):
                            f"BASE={BASE}", "--tag", IMAGE, *options, ROOT), check=True)
 
 
+def micromamba_folder():
+    """Stands in for micromamba's image, with this machine's program and certificate authorities."""
+    folder = FOLDER / "micromamba"
+    authorities = "/etc/ssl/certs/ca-certificates.crt"
+    for name, source in (("/bin/micromamba", shutil.which("micromamba")), (authorities, authorities)):
+        if source is None:
+            raise SystemExit("compiling in the image needs micromamba on the PATH of root")
+        (folder / name[1:]).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(source, folder / name[1:])
+    return folder
+
+
 def unpack():
     layout = FOLDER / "layout"
     remove(layout, BUNDLE)
@@ -86,7 +98,8 @@ def main():
         for codename in arguments.bases:
             base_archive(codename)
         return
-    build(*(["--build-context", f"package={arguments.package}"] if arguments.package else []))
+    context = f"package={arguments.package}" if arguments.package else f"micromamba={micromamba_folder()}"
+    build("--build-context", context)
     unpack()
 
 

@@ -38,6 +38,15 @@ copy_network_settings() {
   in_debian update-ca-certificates >/dev/null
 }
 
+# ./dev installs the compiler with it.
+copy_micromamba() {
+  if ! command -v micromamba >/dev/null; then
+    echo "./dev debian needs micromamba on the PATH of root, because Debian's compiler is too old" >&2
+    exit 1
+  fi
+  cp "$(command -v micromamba)" "$SYSTEM/usr/bin/"
+}
+
 # The copy includes uncommitted changes. Unchanged files keep their times, so a second run compiles only what changed.
 copy_checkout() {
   mkdir -p "$SYSTEM$CHECKOUT"
@@ -82,6 +91,7 @@ try_up() {
 
 install_debian
 copy_checkout
+copy_micromamba
 copy_network_settings
 if [[ $# -gt 0 ]]; then
   in_debian ./dev "$@"

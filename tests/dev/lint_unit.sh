@@ -10,17 +10,17 @@ readonly UNIT=$1 PASSED=build/lint-passed
 # The unit and all headers of this project that it includes.
 sources() {
   local file
-  for file in $(g++ -std=c++20 -x c++ -I. -MM -MG "$UNIT" | tr -d \\\\); do
+  for file in $(g++ -std=c++23 -x c++ -I. -MM -MG "$UNIT" | tr -d \\\\); do
     if [[ -f $file ]]; then echo "$file"; fi
   done
 }
 
 mapfile -t inputs < <(sources && git ls-files '.clang-tidy' '*/.clang-tidy')
-key=$({ echo "$UNIT" && clang-tidy-19 --version && sha256sum "$UNIT" "${inputs[@]}"; } | sha256sum | cut -d' ' -f1)
+key=$({ echo "$UNIT" && clang-tidy-22 --version && sha256sum "$UNIT" "${inputs[@]}"; } | sha256sum | cut -d' ' -f1)
 if [[ -e $PASSED/$key ]]; then exit; fi
 
 export GLIBC_TUNABLES=glibc.malloc.hugetlb=1  # the linter is faster with large pages
 # For a header, clang-tidy borrows the command of some source file, which may lack the include path.
-clang-tidy-19 -p build/lint "--extra-arg=-I$PWD" --quiet --warnings-as-errors='*' "$UNIT"
+clang-tidy-22 -p build/lint "--extra-arg=-I$PWD" --quiet --warnings-as-errors='*' "$UNIT"
 mkdir -p "$PASSED"
 touch "$PASSED/$key"

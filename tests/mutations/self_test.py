@@ -87,7 +87,7 @@ class Mutate(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             run.write(f"{folder}/f.h", code.with_choice_of(mutations)["f.h"])
             run.write(f"{folder}/f.cc", '#include "f.h"\nstatic_assert(f(1) == 11);')
-            subprocess.run(["c++", "-std=c++20", "-I", run.ROOT, "f.cc"], cwd=folder, check=True)
+            subprocess.run(["c++", "-std=c++23", "-I", run.ROOT, "f.cc"], cwd=folder, check=True)
             chosen = [{}] + [{"MUTATION": str(mutation.number)} for mutation in mutations]
             self.assertEqual([subprocess.call(f"{folder}/a.out", env=one) for one in chosen], [11, 21, 32, 9])
 

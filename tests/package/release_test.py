@@ -28,9 +28,12 @@ def source_packages(packages):
 
 
 def files_of_libraries():
-    """The system's archives that the linker has read, and the system's headers that the program's sources include."""
+    """The system's archives that the linker has read, and the system's headers that the program's sources include.
+
+    The compiler's own archives are left out, because the GCC Runtime Library Exception asks for no notice.
+    """
     loaded = re.findall(r"^LOAD (.*\.a)$", (BUILD / "packaging/portable.map").read_text(), re.MULTILINE)
-    files = {os.path.realpath(path) for path in loaded if "libchainring_" not in path}
+    files = {os.path.realpath(path) for path in loaded if not re.search("libchainring_|/lib/gcc/", path)}
     for folder in re.findall(r"libchainring_(\w+)", " ".join(loaded)):
         for source in (ROOT / folder).rglob("*.[ch]*"):
             files.update(f"/usr/include/{name}" for name in re.findall(r"#include <(.*)>", source.read_text()))

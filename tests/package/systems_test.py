@@ -7,15 +7,18 @@ import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-REAL_PROGRAMS = ("bash", "sh", "env", "dirname", "readlink", "chmod", "rm", "mkdir", "tee", "grep")
+REAL_PROGRAMS = ("bash", "sh", "env", "dirname", "readlink", "chmod", "rm", "mkdir", "tee", "grep", "sort", "ln")
+NEW_TOOLS = {"c++": "16.2.0", "cmake": "cmake version 4.10.1", "node": "v26.1.0"}
 
 
 class Systems(unittest.TestCase):
-    def dev(self, system, call="main prepare", installed="git", apt_status=0, kernel="Linux"):
+    def dev(self, system, call="main prepare", installed="git", apt_status=0, kernel="Linux",
+            versions=NEW_TOOLS, micromamba=False):
         """Runs a function of the script. Its result has `calls`, the words that apt-get and cmake were given."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="chainring-test-")))
         script = (ROOT / "dev").read_text()
         for real, fake in (('. "$ROOT/cmake/packages.sh"', (ROOT / "cmake/packages.sh").read_text()),
+                           ('. "$ROOT/cmake/toolchain.sh"', (ROOT / "cmake/toolchain.sh").read_text()),
                            ("/etc/os-release", f"{folder}/os-release"), ("/usr/sbin/policy-rc.d", f"{folder}/policy"),
                            ('\nmain "$@"', f"\n{call}")):
             self.assertIn(real, script)
@@ -24,9 +27,12 @@ class Systems(unittest.TestCase):
         (folder / "os-release").write_text('ID={}\nVERSION_ID="{}"\n'.format(*system.split()))
         (folder / "calls").touch()
         record = f'echo "$@" >>{folder}/calls'
-        fakes = {"id": "echo 0", "apt-get": f"{record}; exit {apt_status}", "cmake": record,
-                 "uname": f"echo {kernel}",
+        fakes = {"id": "echo 0", "apt-get": f"{record}; exit {apt_status}", "uname": f"echo {kernel}",
                  "dpkg-query": f"case $3 in {installed}) echo installed; esac"}
+        for name, version in versions.items():
+            fakes[name] = f"case $1 in *version) echo {version} ;; *) {record} ;; esac"
+        if micromamba:
+            fakes["micromamba"] = record
         for name, text in fakes.items():
             (folder / name).write_text(f"#!/bin/sh\n{text}\n")
             (folder / name).chmod(0o755)
@@ -45,7 +51,7 @@ class Systems(unittest.TestCase):
             with self.subTest(system):
                 result = self.dev(system)
                 self.assertEqual(result.returncode, 0, result.stderr)
-                self.assertLessEqual({"install", "cmake", *wanted}, result.calls)
+                self.assertLessEqual({"install", "ninja-build", *wanted}, result.calls)
                 self.assertNotIn("git", result.calls)
 
     def test_a_package_that_is_installed_under_its_ubuntu_name_is_not_missing(self):
@@ -58,12 +64,26 @@ class Systems(unittest.TestCase):
         self.assertIn("only as a snap", result.stderr)
 
     def test_other_systems_get_advice_and_no_installation(self):
-        for system, advice in (("ubuntu 22.04", "22.04 is too old: .*CMake 3.25, Boost 1.81"),
+        for system, advice in (("ubuntu 22.04", "22.04 is too old: .*Boost 1.81"),
                                ("fedora 42", "equivalents of .* libssl-dev")):
             with self.subTest(system):
                 result = self.dev(system)
                 self.assertEqual((result.returncode, result.calls), (0, set()))
                 self.assertRegex(result.stderr, advice)
+
+    def test_only_a_tool_that_is_too_old_is_installed(self):
+        for old, wanted in (({}, set()), ({"cmake": "cmake version 3.25.1"}, {"cmake=4.4"}),
+                            ({"node": "v18.19.0"}, {"nodejs=26"})):
+            with self.subTest(old):
+                result = self.dev("debian 12", "ensure_compiler_and_cmake; ensure_node", versions=NEW_TOOLS | old,
+                                  micromamba=True)
+                self.assertEqual(result.returncode, 0, result.stderr)
+                self.assertEqual({word for word in result.calls if "=" in word}, wanted)
+
+    def test_an_old_compiler_without_micromamba_gets_advice(self):
+        result = self.dev("debian 12", versions=NEW_TOOLS | {"c++": "12"})
+        self.assertEqual(result.returncode, 1)
+        self.assertRegex(result.stderr, "GCC 16 is missing.*micromamba")
 
     def test_a_failure_on_ubuntu_names_the_usual_cause(self):
         result = self.dev("ubuntu 24.04", apt_status=100)

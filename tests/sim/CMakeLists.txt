@@ -40,7 +40,7 @@ chainring_test_needs("large cluster simulation" TARGETS large_sim CLOCKLESS)
 # For `./dev bench hops`. The C++ library is linked statically, so that its copies are counted as well.
 add_executable(write_hops EXCLUDE_FROM_ALL write_hops.cc)
 target_link_libraries(write_hops PRIVATE cluster_world)
-target_link_options(write_hops PRIVATE -static-libstdc++ -static-libgcc -Wl,--wrap=malloc,--wrap=memcpy,--wrap=memmove)
+target_link_options(write_hops PRIVATE -Wl,--wrap=malloc,--wrap=memcpy,--wrap=memmove)
 # Few seeds, side by side. `./dev test long seeds` runs many more. A seed that has found a fault stays, unless a
 # directed test takes its place. For example, seed 106 has found a pipeline that ran out of order, and seed
 # 182 a transaction that waited for a vote on a second link.

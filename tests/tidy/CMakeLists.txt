@@ -9,7 +9,7 @@ foreach(rule ${TIDY_RULES})
   chainring_test_needs("tidy: ${rule}")
 endforeach()
 
-set(flags -std=c++20)
+set(flags -std=c++23)
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
   list(APPEND flags --param=ggc-min-heapsize=819200)  # as in the build, g++ need not collect its garbage early
 endif()

@@ -264,7 +264,7 @@ class Headers(unittest.TestCase):
             for name, includes in (("bad.h", ""), ("good.h", "#include <string>\n")):
                 with open(os.path.join(root, name), "w", encoding="utf-8") as file:
                     file.write(includes + "std::string f();\n")
-            errors = dict(headers.compile_group(["g++", "-std=c++20", "-I", root], None, ["bad.h", "good.h"]))
+            errors = dict(headers.compile_group(["g++", "-std=c++23", "-I", root], None, ["bad.h", "good.h"]))
             self.assertIn("std", errors["bad.h"])
             self.assertEqual(errors["good.h"], "")
 
