@@ -32,8 +32,8 @@ static_assert(std::endian::native == std::endian::little, "integers are copied a
 // Whether these fields are encoded as the bytes that they have in memory. A message of such fields, like the header of
 // a request or a record, is then written by one append and read after one check of its length.
 template <class... T>
-concept PlainNumbers = sizeof...(T) > 0 &&
-                       (((std::is_integral_v<T> && !std::is_same_v<T, bool>) || std::is_enum_v<T>) && ...);
+concept PlainNumbers =
+    sizeof...(T) > 0 && (((std::is_integral_v<T> && !std::is_same_v<T, bool>) || std::is_enum_v<T>) && ...);
 
 class ByteWriter {
  public:

@@ -8,7 +8,6 @@
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "io/date_text.h"
 #include "transfer/config_changes.h"
 #include "transfer/file_survey.h"
 #include "transfer/input/directory_search.h"
@@ -188,10 +187,9 @@ class ImportPlanner {
   }
 
   Status note_last_change(const std::string& path) {
-    const Result<Millis> changed_at = limit_->last_change();
-    if (!changed_at) return in_file(path, changed_at.status());
-    plan_.notes.push_back(concat(printable(path), ": the last change that is imported is from ",
-                                 io::utc_text(*changed_at), limit_->is_reached() ? "" : ", and there is no later one"));
+    const Result<std::string> note = limit_->describe_last_change();
+    if (!note) return in_file(path, note.status());
+    plan_.notes.push_back(concat(printable(path), ": ", *note));
     return {};
   }
 

@@ -231,6 +231,7 @@ void Reporter::add_health(StatusFacts& facts) const {
       facts.sync_times[node->listed.id] = took;
       slow_from = env_.micros(Setting::lease_ms) / 4;
     }
+    if (who.role == PeerRole::coordinator && group_.is_too_late(took)) facts.hanging_disks.insert(who.id);
     if (took >= slow_from) facts.slow_disks[concat(peer::role_name(who.role), ' ', who.id)] = took;
   };
   facts.full_disks = group_.full_disks();

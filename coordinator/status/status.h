@@ -104,6 +104,7 @@ struct StatusFacts {
   std::vector<std::string> full_disks;    // the names of coordinators
   uint64_t state_memory = 0;              // State::memory_bytes()
   MemoryLimit least_memory;
+  std::set<std::string> hanging_disks;       // the names of coordinators
   std::map<std::string, Micros> slow_disks;  // how long syncs take, by role and name, as in "node n1"
   uint32_t kept_slots = 0;                   // that stand still, and of which a running node has an older copy
   std::map<std::string, protocol::NodeLoad> overloaded_nodes;  // by name, like the next one

@@ -409,7 +409,7 @@ void find_failed_backup(const StatusFacts& facts, Findings& found) {
 }
 
 // [laggards-named]
-void add_laggard(const CoordinatorStatus& one, std::string_view left, Findings& found) {
+void add_laggard(const CoordinatorStatus& one, std::string_view left, bool has_majority, Findings& found) {
   if (!one.behind) return;
   const std::string who = concat("coordinator ", one.name, " at ", one.host, ":", one.port);
   if (one.behind->went_back) {
@@ -420,8 +420,9 @@ void add_laggard(const CoordinatorStatus& one, std::string_view left, Findings& 
   } else {
     found.add(Problem::coordinator_behind,
               concat(who, " has not kept up with the leader for ", one.behind->lag_ms, " ms: ", left),
-              "stop no other coordinator; check its disk, its network and its log; if it does not catch up, start it "
-              "with an empty directory");
+              concat("stop no other coordinator; check its disk, its network and its log; ",
+                     has_majority ? "if it does not catch up, start it with an empty directory"
+                                  : "keep its directory, because the others are no majority"));
   }
 }
 
@@ -431,12 +432,22 @@ void find_missing_coordinators(const StatusFacts& facts, Findings& found) {
   };
   const auto voters = std::count_if(facts.coordinators.begin(), facts.coordinators.end(),
                                     [](const CoordinatorStatus& one) { return one.voter; });
-  const auto available = std::ranges::count_if(
-      facts.coordinators, [&](const CoordinatorStatus& one) { return one.voter && !is_missing(one) && !one.behind; });
-  const std::string left = concat(available, " of ", voters, " are available, and ",
-                                  raft::majority_of(static_cast<size_t>(voters)), " are needed");
+  const auto available =
+      static_cast<size_t>(std::ranges::count_if(facts.coordinators, [&](const CoordinatorStatus& one) {
+        return one.voter && !is_missing(one) && !one.behind && !facts.hanging_disks.contains(one.name);
+      }));
+  const size_t needed = raft::majority_of(static_cast<size_t>(voters));
+  const std::string left = concat(available, " of ", voters, " are available, and ", needed, " are needed");
+  if (available < needed && !facts.hanging_disks.empty()) {
+    std::string names;
+    for (const std::string& name : facts.hanging_disks) append_text(names, names.empty() ? "" : ", ", name);
+    found.add(Problem::coordinators_stalled,
+              concat("the coordinators cannot commit a change, because syncs hang at ", names, ": ", left,
+                     "; writes wait if their nodes use those disks too"),
+              "repair those disks, and keep all directories");
+  }
   for (const CoordinatorStatus& one : facts.coordinators) {
-    add_laggard(one, left, found);
+    add_laggard(one, left, available >= needed, found);
     if (!is_missing(one)) continue;
     if (one.empty_at.host.empty()) {
       found.add(Problem::coordinator_missing,

@@ -19,7 +19,7 @@ void MiniatureCache::set_limit(uint64_t bytes_max, const engine::EvictionSetting
 
 bool MiniatureCache::apply(const protocol::FollowedUse& use) {
   using enum protocol::FollowedUse::Kind;
-  const uint64_t id = use.hash ^ uint64_t { use.db } << 56;
+  const uint64_t id = use.hash ^ uint64_t{use.db} << 56;
   const auto found = positions_.find(high_half(id));
   Key* const key = found == positions_.end() ? nullptr : &keys_[found->second];
   const bool is_there = key != nullptr && key->deadline > use.at;

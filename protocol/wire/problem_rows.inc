@@ -14,6 +14,9 @@ PROBLEM(coordinators_outdated, critical,
     "[The coordinators' directories have been put "
     "back](operations/recovery.md#the-coordinators-directories-were-put-back), so they refuse the nodes that have a"
     " newer cluster map on their disks.")
+PROBLEM(coordinators_stalled, critical,
+    "The disks of so many coordinators hang that they cannot commit a change. No node can then be left out, so writes "
+    "wait if their nodes use those disks too.")
 PROBLEM(all_users_off, critical,
     "Every user is switched off, so no client can log in. [The users may be "
     "lost](operations/recovery.md#the-users-are-lost).")

@@ -70,7 +70,7 @@ void Rig::advance(Millis duration) {
   const Millis wall_offset = now_.wall - now_.mono / kMicrosPerMilli;
   turn();
   while (now_.mono < until) {
-    now_.mono = std::clamp(router->next_wake(), now_.mono + 100, until);
+    now_.mono = std::min(std::max(router->next_wake(), now_.mono + 100), until);
     now_.wall = wall_offset + now_.mono / kMicrosPerMilli;
     turn();
   }

@@ -370,6 +370,14 @@ TEST_CASE("Advice: a coordinator whose disk hangs is named, and is not ready", "
   scene.wait(is_ready);
 }
 
+TEST_CASE("Advice: hanging disks that leave no majority are critical", "[advice-works][laggards-named]") {
+  ProblemScene scene;
+  for (const HostId host : {scene.coordinator(true), scene.coordinator(false)})
+    scene.stall_disk(host, 20 * kMicrosPerSecond);
+  scene.say({"SET", "lock:a", "owner", "NX"});
+  scene.follow(Problem::coordinators_stalled, "keep all directories", [&] { scene.run_for(20'000); });
+}
+
 TEST_CASE("Advice: a restored coordinator is named until all others run", "[advice-works][laggards-named]") {
   ProblemScene scene({.nodes = 3, .coordinators = 5, .routers = 1});
   scene.world().kill(scene.coordinator(false));

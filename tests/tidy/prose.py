@@ -9,7 +9,7 @@ FENCED = re.compile(r"(?ms)^```.*?^```")
 SCRIPT_TOKEN = re.compile(r'(?s:""".*?""")' r'|"(?:\\.|[^"\\\n])*"' r"|'(?:\\.|[^'\\\n])*'|(?<!\S)#.*")
 LINK = re.compile(r"\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)")
 FILE = re.compile(r"(?<![\w/.*<>$}-])\w[\w/-]*\.(?:h|cc|inc|py|sh|js|md|txt|cmake|svg)\b|(?<=`)\w[\w/-]*(?=/`)")
-NO_FILE_OF_OURS = re.compile(r"build\b|x\.\w+$|shop\.py$")  # what is made; placeholders; the tutorial's reader's
+NO_FILE_OF_OURS = re.compile(r"build\b|x\.\w+$|shop\.py$|Node\.js$")  # outputs, placeholders and names
 BARE_NAME = re.compile(r"`([A-Za-z_][\w:/]*)(?:\(\))?`")
 
 RULE = r"[a-z]{2,}(?:-[a-z]+)+"

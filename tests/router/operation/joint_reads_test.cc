@@ -191,7 +191,7 @@ struct Divided : Joining {
 
 TEST_CASE_METHOD(Divided, "Quiet snapshot: the answers count only if all keys were quiet", "[quiet-snapshot]") {
   say("MGET a b");
-  answer_both(5000, 2200);  // more than the time in flight, but by less than an eighth
+  answer_both(5000, 1200);  // more than the time in flight, but by less than an eighth
   CHECK(rig.read(client).empty());
   SECTION("the second try succeeds") {
     answer_both(2400, 5000);
