@@ -126,7 +126,10 @@ Status FileSurvey::take(const engine::RdbRecord& record) {
     slots.set(record.slot);
     token_bound = std::max(token_bound, kFirstGenerationTokenMax);  // the file of a node does not state a bound
   }
-  if (record.kind == Kind::note) noted.set(record.slot);
+  if (record.kind == Kind::note) {
+    noted.set(record.slot);
+    transactions.add_note(record.slot, record.key);
+  }
   if (record.kind == Kind::aux) take_aux(record.key, record.text);
   if (record.kind == Kind::module_aux && modules.size() < kNotedModulesMax) modules.insert(record.text);
   if (record.kind != Kind::unsupported || !is_selected(record, checks_.selection)) return {};

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "transfer/import_plan.h"
+#include "transfer/open_transactions.h"
 #include "transfer/time_limit.h"
 
 namespace chainring::transfer {
@@ -41,7 +42,8 @@ class FileSurvey {
 
   TimeLimit* limit = nullptr;  // of the file's server, for `--until`; not owned
   ImportFile file;
-  ImportSlots slots, noted;   // that it has; that have the intent record of a transaction
+  ImportSlots slots, noted;  // that it has; that have the intent record of a transaction
+  OpenTransactions transactions;
   uint64_t keys = 0;          // that are selected
   bool has_commands = false;  // it is an append-only file, or a part of one
   uint64_t token_bound = 0;

@@ -95,6 +95,8 @@ class ImportPlanner {
     if (!read.ok() || (role == FileRole::slots && survey.slots.none() && covered_.any())) return read;
     covered_ |= survey.slots;
     noted_ |= survey.noted;
+    transactions_.merge(std::move(survey.transactions));
+    contents_.push_back({survey.slots, survey.keys});
     plan_.keys += survey.keys;
     plan_.fingerprint = fingerprint;
     plan_.has_commands = plan_.has_commands || survey.has_commands;
@@ -109,7 +111,7 @@ class ImportPlanner {
   ImportPlan finish() && {
     if (!checks_.selection.is_all() && plan_.keys == 0 && !plan_.has_commands)
       plan_.warnings.emplace_back("no key in the files is selected by --db and --match");
-    warn_of(noted_, "that may contain only a part of a transaction");
+    if (!covered_.all() || earlier_.any()) warn_of(noted_, "that may contain only a part of a transaction");
     return std::move(plan_);
   }
 
@@ -306,10 +308,32 @@ class ImportPlanner {
       }
       plan_.warnings.push_back(concat("skipped ", fault.message(), "; all slots are in other files"));
     }
+    if (Status finished = finish_transactions(); !finished.ok()) return finished;
     plan_.missing_slots = kSlotCount - covered_.count();
     warn_of(~covered_, "without a file");
     warn_of(earlier_, "from an earlier shutdown than the others");
     warn_of(unclosed_, "from the log of a crashed or running node, which may lack the latest writes");
+    return {};
+  }
+
+  // [import-finishes]. The changed slots get a file of their own, and the rest of their old file is surveyed again.
+  Status finish_transactions() {
+    const ImportSlots unfinished = transactions_.unfinished(), covered = covered_;
+    for (size_t index = plan_.files.size(); index-- > 0;) {
+      const Contents had = contents_[index];
+      if ((had.slots & unfinished).none()) continue;
+      const InputFile old = plan_.files[index].input;
+      const Result<InputFile> finished = transactions_.finish(old, had.slots & unfinished);
+      if (!finished) return finished.status();
+      plan_.files.erase(plan_.files.begin() + static_cast<ptrdiff_t>(index));
+      contents_.erase(contents_.begin() + static_cast<ptrdiff_t>(index));
+      plan_.keys -= had.keys;
+      covered_ = ~had.slots;
+      for (const InputFile& input : {*finished, old}) {
+        if (Status added = add_input(input, FileRole::slots); !added.ok()) return added;
+      }
+    }
+    covered_ = covered;
     return {};
   }
 
@@ -320,6 +344,12 @@ class ImportPlanner {
 
   ImportChecks checks_;
   ImportPlan plan_;
+  struct Contents {
+    ImportSlots slots;
+    uint64_t keys = 0;
+  };
+  std::vector<Contents> contents_;  // of each file of the plan
+  OpenTransactions transactions_;
   std::optional<TimeLimit> limit_;  // of the server whose files are being added
   std::vector<Candidate> candidates_;
   std::vector<Damaged> damaged_;

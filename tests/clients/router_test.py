@@ -10,8 +10,8 @@ from harness import Client, Cluster, run_cli
 from programs import FOLDER, Program
 
 TRANSCRIPT = os.path.join(FOLDER, "transcript.json")
-# Commands on keys that name none: the programs try them beside the transcript.
-NOT_IN_TRANSCRIPT = {"keys", "randomkey", "scan", "wait"}
+# Commands on keys that name none: the programs try them beside the transcript, and tests/disk tries WAITAOF.
+NOT_IN_TRANSCRIPT = {"keys", "randomkey", "scan", "wait", "waitaof"}
 
 CLUSTER = Cluster("--routers", 6)  # one for each run of a library, which kills it
 

@@ -31,7 +31,7 @@ class Needs(unittest.TestCase):
 
     def test_the_needs_of_a_fixture_count(self):
         self.assertEqual(self.needs("-R", "^clients: router$"),
-                         (["chainring", "router_hiredis"], ["nodejs", "npm", "python3-redis"]))
+                         (["chainring", "router_hiredis"], ["nodejs", "python3-redis"]))
 
     def test_a_lint_needs_nothing(self):
         self.assertEqual(self.needs("-R", "^tidy: "), ([], []))

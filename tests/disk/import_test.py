@@ -199,7 +199,8 @@ class Import(Transfer):
         self.assertIn("no key in the files is selected", self.load("--db", "7"))
         self.assertIn("--flush", self.load("--db", "0", "--flush", status=2))
         self.file.write_bytes(b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n")
-        self.assertRegex(self.load("--db", "0", "--replace", status=1), "it has commands.*\nnothing was written")
+        self.assertIn("imported 1 key", self.load("--db", "0", "--replace"))
+        self.assertEqual(self.ours.pipeline([("SELECT", 0), ("GET", "a")])[1], b"1")
 
     def test_a_selection_goes_on_only_where_the_same_one_broke_off(self):
         self.save("SET other old", "SELECT 1", "DEBUG POPULATE 30000", "SELECT 2", "DEBUG POPULATE 30000",

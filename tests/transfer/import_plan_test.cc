@@ -7,6 +7,7 @@
 #include "engine/rdb/slot_file.h"
 #include "io/whole_file.h"
 #include "node/disk/log_format.h"
+#include "node/keys/slot_notes.h"
 #include "tests/support/fixtures.h"
 
 namespace chainring::transfer {
@@ -22,9 +23,13 @@ struct Unpaced final : engine::Pacer {
 // Files of slots, each with one key in its first slot: the file's name.
 struct SavedSlots {
   std::string save(const std::string& name, Epoch epoch, Slot first, Slot last, uint8_t db = 0) const {
-    engine::Database database({});
-    std::string ops, bytes;
+    std::string ops;
     engine::append_op(ops, {engine::OpCode::set, db, name, "value"});
+    return save(name, epoch, first, last, ops);
+  }
+  std::string save(const std::string& name, Epoch epoch, Slot first, Slot last, const std::string& ops) const {
+    engine::Database database({});
+    std::string bytes;
     REQUIRE(database.apply(first, ops).ok());
     Unpaced pacer;
     engine::SlotFileWriter writer(database, pacer, {cluster, epoch, epoch, time},
@@ -124,6 +129,33 @@ TEST_CASE("plan_import: takes each slot once, from its newest file, and names th
   CHECK(plan->warnings == Lines{"16345 slots without a file: 30 40-16383",
                                 "20 slots from an earlier shutdown than the others: 10-29",
                                 "1 slot that may contain only a part of a transaction: 31"});
+}
+
+TEST_CASE("plan_import: carries out the votes of committed transactions, and no others", "[import-finishes]") {
+  const auto set = [](std::string_view key) {
+    std::string ops;
+    engine::append_op(ops, {engine::OpCode::set, 0, key, "value"});
+    return ops;
+  };
+  const auto id = [](uint64_t number) {
+    protocol::TransactionId made;
+    made.epoch = number;
+    return made;
+  };
+  std::string votes = set("old"), decisions = set("at home");
+  node::add_note(votes, node::lock_note_name(id(1)), node::LockNote{{}, set("committed")}.text());
+  node::add_note(votes, node::lock_note_name(id(2)), node::LockNote{{}, set("aborted")}.text());
+  node::add_note(votes, node::lock_note_name(id(3)), node::LockNote{}.text());
+  node::add_note(votes, node::piece_note_name(id(3), 0), set("in pieces"));
+  for (const uint64_t number : {1, 3}) node::add_note(decisions, node::decision_note_name(id(number)), "");
+  const SavedSlots saved;
+  saved.save("a", 10, 0, 9, decisions);
+  saved.save("b", 10, 10, kLastSlot, votes);
+  const auto plan = saved.plan();
+  Lines keys = keys_of(plan);
+  std::ranges::sort(keys);
+  CHECK(keys == Lines{"at home", "committed", "in pieces", "old"});
+  CHECK(plan->warnings.empty());
 }
 
 TEST_CASE("plan_import: a damaged file gives way to a copy, but not to an older one") {
