@@ -57,6 +57,11 @@ ensure_compiler_and_cmake() {
   hash -r
 }
 
+# Prints the option with which the tools of clang use the C++ library of our compiler.
+clang_library_option() {
+  echo "--gcc-install-dir=$(dirname -- "$(g++ -print-libgcc-file-name)")"
+}
+
 ensure_node() {
   if is_at_least 26 node --version; then return; fi
   install_tool "Node.js 26" node nodejs=26
