@@ -17,7 +17,8 @@ using WireVersion = uint16_t;
 inline constexpr std::string_view kChainringVersion = "0.7.0";
 inline constexpr WireVersion kWireVersion = 36;
 // The commands and cluster-wide settings that the version before kWireVersion lacks, such as "lock|guard".
-inline constexpr std::array<std::string_view, 2> kNewNames = {"auto-spread", "waitaof"};
+inline constexpr std::array<std::string_view, 5> kNewNames = {"auto-spread", "psync", "standby-of", "stream-backlog",
+                                                              "waitaof"};
 
 // Earlier programs had no cluster version. This one reads their files, but does not talk to them.
 inline constexpr WireVersion kFirstClusterVersion = 32;

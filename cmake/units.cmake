@@ -23,11 +23,13 @@ chainring_unit(cold protocol/command/command_docs.cc protocol/command/command_ma
 chainring_unit(hottest engine)
 chainring_unit(hot engine/string engine/generic engine/hash engine/list engine/rdb engine/set)
 chainring_unit(hot engine/script engine/snapshot engine/stream engine/zset engine/keyspace/snapshots.cc)
+chainring_unit(hot engine/translation)
 chainring_unit(warm ring)
+chainring_unit(warm_role router/export router/exports.cc router/stream)
 chainring_unit(hottest session session/commands/transactions.cc session/users/judge.cc session/users/revocations.cc)
 chainring_unit(warm_role session/commands session/users session/clients_handshake.cc session/clients_settings.cc
-  session/diagnostics/port_statistics.cc session/pubsub/listener_links.cc session/pubsub/tracking.cc
-  session/pubsub/broadcast_sources.cc session/outage
+  session/diagnostics/flush_log.cc session/diagnostics/port_statistics.cc session/pubsub/listener_links.cc
+  session/pubsub/tracking.cc session/pubsub/broadcast_sources.cc session/outage
   session/quarantine/quarantine.cc session/settings/setting_overrides.cc)
 
 chainring_unit(hottest node/store node/chain node/deduplication node/execution node/keys/request_keys.cc)
@@ -52,6 +54,7 @@ chainring_unit(hot server/measured_process.cc)
 chainring_unit(cold client)
 chainring_unit(cold supervisor)
 chainring_unit(warm transfer)
+chainring_unit(warm transfer/stream transfer/standby)
 chainring_unit(cold cli)
 
 foreach(folder session node coordinator router releases)

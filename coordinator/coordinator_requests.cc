@@ -58,7 +58,8 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
     request.user = clients_.users().users()->for_scripts(judged.user);
     request.users_revision = judged.revision;
     request.address = address.substr(0, kAddressBytesMax);
-    request.db = header.db;
+    request.db = header.database();
+    request.is_follower = (header.db & protocol::kFollowerInDb) != 0;
     request.resp = protocol::resp_of(header.flags);
     return request;
   };
@@ -67,7 +68,7 @@ void Coordinator::on_request(ConnId conn, Peer& peer, std::string_view payload) 
   if (refuse_quarantined(origin, raw, protocol::sent_of(header.flags))) return;
   const Activity activity(raw);
   if (raw.is_transaction) return leading_->locks.submit(of_peer(LeaderRequest(origin, command)));
-  if (const protocol::CommandSpec* const spec = parse(origin, command, header.db)) {
+  if (const protocol::CommandSpec* const spec = parse(origin, command, header.database())) {
     run(of_peer(LeaderRequest(origin, *spec, parser_.args())));
   }
 }
@@ -124,7 +125,8 @@ void Coordinator::on_lock_wait(ConnId conn, Peer& peer, const protocol::Frame& f
   const session::RawRequest raw{command};
   if (refuse_quarantined(origin, raw)) return;
   const Activity activity(raw);
-  const protocol::CommandSpec* const spec = parse(origin, command, wait.db);
+  const auto db = static_cast<uint8_t>(wait.db & ~protocol::kFollowerInDb);
+  const protocol::CommandSpec* const spec = parse(origin, command, db);
   if (spec == nullptr) return;
   if (spec->id != CommandId::lock_acquire)
     return replies_.error(origin, "ERR a peer asked to wait in a command other than LOCK ACQUIRE");
@@ -132,7 +134,8 @@ void Coordinator::on_lock_wait(ConnId conn, Peer& peer, const protocol::Frame& f
   request.client = wait.client;
   request.users_revision = wait.users_revision;
   request.address = wait.address.substr(0, kAddressBytesMax);
-  request.db = wait.db;
+  request.db = db;
+  request.is_follower = db != wait.db;
   request.resp = wait.resp == protocol::RespVersion::resp3 ? wait.resp : protocol::RespVersion::resp2;
   request.waiter = {peer.who.incarnation, wait.id};
   request.waits_since = env_.now.mono - std::clamp<Micros>(wait.waited, 0, protocol::kLockWaitMsMax * kMicrosPerMilli);

@@ -383,7 +383,7 @@ bool Call::holds_keys(Slot slot, uint8_t db) const {
 
 void Call::swap_databases(Slot slot, uint8_t first, uint8_t second) {
   observe_flush(1U << first | 1U << second);
-  if (!holds_keys(slot, first) && !holds_keys(slot, second)) return;
+  if (!holds_keys(slot, first) && !holds_keys(slot, second) && !context.records_empty_flush) return;
   store.swap_databases(slot, first, second);
   const char other = static_cast<char>(second);
   ops.add(slot, {OpCode::swap_databases, first, {}, {&other, 1}});
@@ -392,11 +392,11 @@ void Call::swap_databases(Slot slot, uint8_t first, uint8_t second) {
 void Call::flush(Slot slot, bool all_databases) {
   observe_flush(all_databases ? UINT16_MAX : 1U << context.db);
   if (!all_databases) {
-    if (!holds_keys(slot, context.db)) return;
+    if (!holds_keys(slot, context.db) && !context.records_empty_flush) return;
     store.clear(slot, context.db);
     return ops.add(slot, {OpCode::clear_database, context.db, {}, {}});
   }
-  bool any = false;
+  bool any = context.records_empty_flush;
   for (uint8_t db = 0; db < kDatabaseCount; ++db) any = any || holds_keys(slot, db);
   store.clear(slot);
   if (any) ops.add(slot, {OpCode::clear_slot, context.db, {}, {}});

@@ -93,9 +93,10 @@ struct ExecContext {
   const std::set<std::string, std::less<>>* guests = nullptr;
   // Not owned. What the earlier commands of the same script have looked for in vain; nullptr outside scripts.
   AbsentKeys* found_absent = nullptr;
-  bool protects = true;        // false where nothing is evicted: no key becomes protected [protected-keys]
-  bool carries_usage = false;  // the key that a step reads is moving to another slot [usage-travels]
-  bool joins_slots = false;    // the ops of all slots take effect together, so RENAME and COPY may cross slots
+  bool protects = true;              // false where nothing is evicted: no key becomes protected [protected-keys]
+  bool records_empty_flush = false;  // a flush or a swap leaves an op even in a slot without keys [flush-divides]
+  bool carries_usage = false;        // the key that a step reads is moving to another slot [usage-travels]
+  bool joins_slots = false;          // the ops of all slots take effect together, so RENAME and COPY may cross slots
 
   // A key or field has expired when its deadline is not later than this. Everything else goes by `now`.
   [[nodiscard]] Millis expiry_time() const { return std::min(now, expiry_stops_at); }

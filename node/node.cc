@@ -68,7 +68,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   store_.note_key_time(view_.key_time());
   store_.read_hints.begin_turn(now.mono);
   ++view_.turn;
-  if (append_log_.needs_marks() && view_.cut.tick(view_.key_time(), now.mono)) spread_cut();
+  if ((append_log_.needs_marks() || stream_.needs_cuts()) && view_.cut.tick(view_.key_time(), now.mono)) spread_cut();
   sessions_.begin_turn(now);
   if (append_log_.holds_records()) append_log_.release_records();
   if (overload_.begin_turn(now)) report_overload();
@@ -205,9 +205,13 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
     return;
   }
   agenda_.wake_all();
-  if (frame.type == protocol::FrameType::cut) return on_cut(frame);
+  if (frame.type == protocol::FrameType::cut) return on_cut(from, frame);
   if (frame.type == protocol::FrameType::users) return apply_users(frame);
   if (frame.type == FrameType::backup_request) return on_backup_request(via, frame);
+  if (frame.type == FrameType::stream_request) {
+    if (const auto request = frame.read<protocol::StreamRequest>()) stream_.on_request(via, *request);
+    return;
+  }
   if (TraceKeeper::handles(frame.type) && from != kNoMember) return traces_.on_frame(via, frame.type, frame.payload);
   if (frame.type == FrameType::receipt) {
     if (const auto receipt = frame.read<protocol::Receipt>()) receipts_.on_receipt(peer.incarnation, *receipt);
@@ -220,8 +224,9 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
   // Frames of later versions are ignored.
 }
 
-void Node::on_cut(const protocol::Frame& frame) {
+void Node::on_cut(MemberId from, const protocol::Frame& frame) {
   const auto heard = frame.read<protocol::CutNumber>();
+  if (heard) stream_.note_cut_of(from, heard->number);
   if (heard && view_.cut.hear(heard->number, view_.now.mono)) spread_cut();
 }
 
@@ -231,9 +236,11 @@ void Node::spread_cut() {
   member_links_.send_cut();
   coordinator_.send_cut();
   backups_.on_cut();
+  agenda_.wake(kLinks);
 }
 
-// Without logs, only a backup lets the number rise. It rises no faster than for logs, whose rules count the marks.
+// Without logs and a stream, only a backup lets the number rise. It rises no faster than for logs, whose rules count
+// the marks.
 void Node::on_backup_request(ConnId via, const protocol::Frame& frame) {
   const auto request = frame.read<protocol::BackupRequest>();
   if (!request) return;
@@ -260,7 +267,7 @@ void Node::work_on_log() {
 void Node::on_coordinator_frame(const protocol::Frame& frame) {
   // A leader that can grant no lease may still send this one.
   if (frame.type == protocol::FrameType::status) return sessions_.facts().on_status(frame.payload, view_.now.mono);
-  if (frame.type == protocol::FrameType::cut) return on_cut(frame);
+  if (frame.type == protocol::FrameType::cut) return on_cut(kNoMember, frame);
   if (saver_.is_final()) return;
   if (frame.type == protocol::FrameType::statement_wanted) {
     const bool has_keys = store_.has_keys();
@@ -355,6 +362,7 @@ void Node::apply_table(const protocol::TableMessage& message) {
     // A member that is gone never comes back [new-incarnation]; another incarnation of the node may.
     return end(Status(ErrorCode::unavailable, why_gone()));
   }
+  store_.chains().stream().note_table(view_.table);
   transactions_.follow_table();
   saver_.follow_table();
   disk_copies_.follow_table();

@@ -12,6 +12,7 @@
 #include <string>
 
 #include "base/world/agenda.h"
+#include "node/backup/stream_source.h"
 #include "node/coordinator_client.h"
 #include "node/deduplication/receipts.h"
 #include "node/limits/copy_pace.h"
@@ -104,7 +105,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   // ---- life
   void on_event(const NetEvent& event);
   void on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) override;
-  void on_cut(const protocol::Frame& frame);
+  void on_cut(MemberId from, const protocol::Frame& frame);
   void spread_cut();
   void on_backup_request(ConnId via, const protocol::Frame& frame);
   void work_on_files();
@@ -152,6 +153,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   session::Clients& sessions_ = direct_clients_.sessions();
   ChannelBroker channels_{view_, store_, transport_, reply_frames_, member_links_, sessions_};
   Backups backups_{view_, store_, transport_};
+  StreamSource stream_{view_, store_, member_links_, transport_};
   TransactionManager transactions_{
       view_, view_.lease, store_, backups_, member_links_, transport_, {view_.table, random_, channels_, sessions_}};
   RequestScheduler requests_{view_, store_, transactions_.leader(), channels_, sessions_};

@@ -68,6 +68,7 @@ void Node::add_background_parts() {
   agenda_.add(kEviction, {"eviction", itself, [this] { evict(); }, eviction_due});
 
   const auto tend_links = [this] {
+    stream_.work();
     member_links_.update();
     accepted_links_.tick();
     backups_.drop_abandoned();
@@ -80,7 +81,7 @@ void Node::add_background_parts() {
     return moved_keys_check_.has_work()
                ? now
                : std::min({member_links_.next_tick(), accepted_links_.next_tick(), copy_at, key_mover_.next_tick(),
-                           move_walk_.next_tick(), traces_.next_tick(), backups_.next_tick()});
+                           move_walk_.next_tick(), traces_.next_tick(), backups_.next_tick(), stream_.next_tick()});
   };
   agenda_.add(kLinks, {"links", all, tend_links, links_due});
 

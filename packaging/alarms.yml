@@ -16,7 +16,7 @@
 # with each worker counted, and with the label `cluster`. The Helm chart does so.
 #
 # Expected states fire no alert: a full cache that evicts keys, fewer nodes than copies, a node that was removed, a
-# rolling restart or scaling of pods, and a graceful shutdown (RING SHUTDOWN).
+# rolling restart or scaling of pods, a standby that refuses writes, and a graceful shutdown (RING SHUTDOWN).
 groups:
   - name: chainring
     rules:
@@ -62,7 +62,7 @@ groups:
           description: "`chainring status` describes it, and says what to do next."
 
       - alert: ChainringLastingRisk
-        expr: cluster:problem{severity="info"} == 1
+        expr: cluster:problem{severity="info", kind!="standby"} == 1
         for: 1d
         labels: { severity: info }
         annotations:
@@ -434,6 +434,36 @@ groups:
         annotations:
           summary: "No backup is known to have succeeded in the last {{ $value | humanizeDuration }}"
           description: Read the log of the last backup job. If it has succeeded, check that kube-state-metrics is scraped.
+
+      # A new leader says "connecting" until it has heard the follower, or has waited for it. The range bridges that.
+      - alert: ChainringStandbyNotFollowing
+        expr: >-
+          max by (cluster) (max_over_time(chainring_coordinator_standby{state=~"stuck|silent"}[1m])) == 1
+          unless on (cluster) cluster:stopped_in_order == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The standby does not follow its source
+          description: Its follower is stuck, or does not run. `chainring status` says which, and why.
+
+      - alert: ChainringStandbyBehind
+        expr: >-
+          max by (cluster) (chainring_coordinator_standby_lag_seconds) > 60
+          unless on (cluster) chainring_coordinator_standby{state=~"stuck|silent"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The standby is {{ $value | humanizeDuration }} behind its source
+          description: A forced promotion would lose the writes of that time. Check the source and the link between the sites.
+
+      # The series ends when its follower disconnects. Only the standby's own site can tell that it should return.
+      - alert: ChainringFollowerBehind
+        expr: max by (cluster, address) (chainring_coordinator_follower_lag_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The follower {{ $labels.address }} is {{ $value | humanizeDuration }} behind
+          description: Check its load and the link to it. If it falls further behind, it may need a full copy.
 
       # Only the leader has this metric. The range keeps an election from starting the day again.
       - alert: ChainringUpgradeUnfinished

@@ -199,8 +199,10 @@ bool Requests::joins_snapshots(const session::ClientRequest& request) {
         const uint16_t flags = flags_of(request) | protocol::kOnlySlot;
         return begin_alone<LoneRequest>(request, deadline, protocol::kHomeSlot, flags, request.bytes);
       }
-      if (protocol::may_write(command))
-        return begin_alone<Flush>(request, deadline, is_listed(split_commands(), command.name));
+      if (protocol::may_write(command)) {
+        const bool is_followed = clients_.env().settings.number(Setting::stream_backlog) != 0;  // [flush-divides]
+        return begin_alone<Flush>(request, deadline, !is_followed && is_listed(split_commands(), command.name));
+      }
       return begin_alone<Fanout>(request, deadline);
     case Plan::Kind::scan:
       return begin_alone<Scan>(request, deadline);

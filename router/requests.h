@@ -15,7 +15,7 @@
 #include "router/backpressure.h"
 #include "router/diagnostics.h"
 #include "router/export/expiry_holds.h"
-#include "router/export/exports.h"
+#include "router/exports.h"
 #include "router/flow/request_flow.h"
 #include "router/local_reads.h"
 #include "router/order/client_lines.h"
@@ -89,6 +89,7 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   [[nodiscard]] const std::string* script_text(std::string_view sha1) override { return eval_texts_.text_of(sha1); }
   [[nodiscard]] bool is_out_of_memory(session::Place place) const override;
   void info(std::string_view section, session::InfoWriter& out) override {
+    if (section == "replication") return exports_.replication_info(out);
     section == "saves" ? exports_.info(out) : diagnostics_.info(section, out);
   }
   [[nodiscard]] int64_t memory_limit() const override { return diagnostics_.memory_limit(); }

@@ -82,7 +82,7 @@ Status Router::start(Now now) {
   port_ = *port;
   clients_.set_port(port_);
   dispatcher_.use(clients_.reply_room());
-  dispatcher_.follow_no_touch(clients_.connections().no_touch());
+  dispatcher_.follow_marks(clients_.connections().marks());
   if (Status listens = sentinel_port_.listen(); !listens.ok()) return listens;
   sentinel_.start(settings_.announced_port(port_), sentinel_port_.clients());
   requests_.exports().start(leader_, now);
@@ -198,6 +198,10 @@ void Router::on_frame(Lane& lane, const protocol::Frame& frame) {
     case protocol::FrameType::backup_reply:
       if (const auto reply = frame.read<protocol::BackupReply>())
         operations_.for_each_wide([&](Operation& operation) { operation.answer_backup(lane, *reply, now_.mono); });
+      return;
+    case protocol::FrameType::stream_reply:
+      if (const auto reply = frame.read<protocol::StreamReply>())
+        operations_.for_each_wide([&](Operation& operation) { operation.answer_stream(lane, *reply, now_.mono); });
       return;
     case protocol::FrameType::receipt_wanted:
       return send_receipt(lane, frame, dispatcher_, settings_);

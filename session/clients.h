@@ -182,6 +182,7 @@ class Clients {
   Verdict execute(Client& client, const ParsedRequest& request);
   [[nodiscard]] std::optional<Verdict> screen(Client& client, const ParsedRequest& request);
   [[nodiscard]] std::optional<Verdict> screen_heavy(Client& client, const ParsedRequest& request);
+  [[nodiscard]] std::optional<Verdict> screen_restricted(Client& client, const ParsedRequest& request);
   [[nodiscard]] std::optional<Verdict> check_rights(Client& client, const ParsedRequest& request);
   [[nodiscard]] std::optional<Verdict> screen_first(Client& client, const ParsedRequest& request);
   [[nodiscard]] bool refuse_quarantined(Client& client, const ParsedRequest& request);

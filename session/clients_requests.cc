@@ -13,6 +13,7 @@
 #include "session/commands/commands.h"
 #include "session/commands/debug_commands.h"
 #include "session/commands/transactions.h"
+#include "session/diagnostics/flush_log.h"
 #include "session/outage/availability.h"
 #include "session/quarantine/quarantine.h"
 #include "session/users/judge.h"
@@ -235,7 +236,7 @@ bool Clients::follows_earlier_requests(const Client& client, const CommandSpec& 
   if (command.has(protocol::kPlain)) return false;
   if (command.id == CommandId::wait || command.id == CommandId::waitaof || command.id == CommandId::client_no_touch)
     return !client.transaction.open();
-  if (command.id == CommandId::reset && connections_->no_touch().contains(client.id)) return true;
+  if (command.id == CommandId::reset && connections_->marks().of(client.id) != 0) return true;
   return command.has(protocol::kNoAuth) && users_.is_in_use();
 }
 
@@ -257,7 +258,9 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
   if (!judge_->allows_all(client)) {
     if (const std::optional<Verdict> verdict = check_rights(client, request)) return verdict;
   }
-  if (pauses_->holds(client, *command, args)) return postpone(client, HoldReason::pause);
+  if (pauses_->any()) [[unlikely]] {
+    if (const std::optional<Verdict> verdict = screen_restricted(client, request)) return verdict;
+  }
   const bool concerns_snapshots =
       client.state.awaits_snapshots || (!request.is_placed && command->has(protocol::kReadonly));
   if (concerns_snapshots && waits_for_order(env_.backend, client, request)) return postpone(client, HoldReason::order);
@@ -301,6 +304,15 @@ std::optional<Clients::Verdict> Clients::screen(Client& client, const ParsedRequ
     if (!error.empty()) return refuse(client, request, error);
   }
   if (!env_.backend.admits_heavy(client, request)) return Verdict::postponed;
+  return std::nullopt;
+}
+
+// As in Redis, a replica refuses a write before a pause can hold it.
+[[gnu::noinline]] std::optional<Clients::Verdict> Clients::screen_restricted(Client& client,
+                                                                             const ParsedRequest& request) {
+  const std::string_view error = pauses_->refusal(client, *request.command);
+  if (!error.empty()) return refuse(client, request, std::string(error));
+  if (pauses_->holds(client, *request.command, request.args)) return postpone(client, HoldReason::pause);
   return std::nullopt;
 }
 
@@ -406,6 +418,7 @@ void Clients::spend(Client& client, size_t cost) {
       return ask_backend(client, {{}, describe_value(args[2]), &protocol::command(CommandId::eval_ro)});
     }
   }
+  if (flushes_keys(command)) log_flush(env_, client, command, args, client.options.db);
   const bool gathered = goes_to_backend(env_.role, command);
   const Handler handler = gathered ? nullptr : find_handler(command.id);
   if (handler == nullptr) {

@@ -1,6 +1,7 @@
 // The part of Clients that follows the settings and the users, and writes the metrics.
 #include "base/release.h"
 #include "protocol/wire/frame.h"
+#include "session/client/blocked_clients.h"
 #include "session/clients.h"
 #include "session/commands/commands.h"
 #include "session/settings/pause.h"
@@ -10,9 +11,10 @@
 namespace chainring::session {
 
 void Clients::follow(const protocol::Shared& shared) {
+  pauses_->apply(shared);
+  pauses_->follow_standby();
   if (overrides_->apply(shared.settings, env_.settings, env_.log)) settings_changed();
   if (statistics_->follow_resets(shared.resets)) reset_statistics();
-  pauses_->apply(shared);
 }
 
 bool Clients::follow(protocol::UserList list) {
@@ -43,6 +45,8 @@ void Clients::settings_changed() {
     logins_->set_user(*client, client->login.user);
     logins_->set_authenticated(*client, client->login.authenticated);
   }
+  pauses_->follow_standby();
+  if (pauses_->any()) blocked_->fail_writers([this](ClientId client) { return pauses_->write_refusal(client); });
   revocations_->follow_settings();
   env_.backend.settings_changed();
   if (facts_.settings_changed) facts_.settings_changed(env_.settings);

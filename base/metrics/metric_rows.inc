@@ -225,6 +225,14 @@ METRIC(coordinator_copies, "chainring_coordinator_copies", gauge, kCoordinator,
     .doc = "The configured number of copies of each slot.")
 METRIC(coordinator_upgrade_unfinished, "chainring_coordinator_upgrade_unfinished", gauge, kCoordinator,
     .doc = "1 while some process speaks a newer wire version than the cluster uses. Only the leader has it.")
+METRIC(coordinator_follower_lag, "chainring_coordinator_follower_lag_seconds", gauge, kCoordinator,
+    .labels = "router address kind",
+    .doc = "The age of the data at each replica or standby that follows this cluster. Leader only.")
+METRIC(coordinator_standby, "chainring_coordinator_standby", gauge, kCoordinator, .labels = "state",
+    .doc = "1 while the cluster is a standby. The state is idle, connecting, copying, following, applying, stuck or "
+           "silent. Leader only.")
+METRIC(coordinator_standby_lag, "chainring_coordinator_standby_lag_seconds", gauge, kCoordinator,
+    .doc = "How far this standby is behind its source, once its follower has reported. Leader only.")
 METRIC(coordinator_stopped, "chainring_coordinator_stopped", gauge, kCoordinator,
     .doc = "1 from RING SHUTDOWN until the restarted cluster has a cluster map.")
 METRIC(coordinator_log_slots, "chainring_coordinator_log_slots", gauge, kCoordinator, .labels = "state",

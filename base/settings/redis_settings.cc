@@ -102,7 +102,7 @@ constexpr RedisSetting kRedisSettings[] = {
     {"sanitize-dump-payload", kAnyValue, kIsNoted, "RESTORE always checks its payload"},
     {"enable-protected-configs", kUnlessNo, kIsNoted, "clients can never change dir or dbfilename"},
     {"enable-module-command", kUnlessNo, kIsNoted, "there are no modules"},
-    {.name_list = "masterauth masteruser primaryauth primaryuser tls-client-cert-file tls-client-key-file "
+    {.name_list = "primaryauth primaryuser tls-client-cert-file tls-client-key-file "
                   "tls-client-key-file-pass",
      .values = kUnlessEmpty,
      .treatment = kIsNoted,

@@ -207,6 +207,16 @@ SETTING(auto_aof_rewrite_min_size, "auto-aof-rewrite-min-size", bytes, persisten
 SETTING(appendonly_stop_at, "appendonly-stop-at", text, persistence, .roles = kNode, .is_list = true, .doc =
     "Comma-separated places in append-only logs, as a node prints them when it cannot load a record. The slot of "
     "such a record is loaded up to it.")
+SETTING(stream_backlog, "stream-backlog", bytes, persistence, .initial = "0", .live = true, .shared = true,
+    .doc = "How much of its recent changes each node keeps for replicas and standbys, within a quarter of its "
+           "maxmemory. With 0, nothing can follow the cluster.")
+SETTING(standby_of, "standby-of", text, persistence, .live = true, .shared = true,
+    .doc = "The URL of the cluster that this one follows. A standby refuses writes and locks. With nobody, the cluster "
+           "does so without following. Empty means that the cluster takes writes.")
+SETTING(masteruser, "masteruser", text, access, .live = true,
+    .doc = "The user as which a standby logs in at the cluster that it follows. Empty means the user default.")
+SETTING(masterauth, "masterauth", secret, access, .live = true,
+    .doc = "The password with which a standby logs in at the cluster that it follows. Empty means requirepass.")
 SETTING(dbfilename, "dbfilename", text, persistence, .roles = kRouter, .initial = "dump.rdb",
     .doc = "The file in a router's dir that SAVE and BGSAVE write. With none, they are refused.")
 SETTING(copy_rate, "copy-rate", bytes, cluster, .roles = kDataPath, .initial = "0", .live = true, .shared = true,

@@ -12,6 +12,7 @@
 #include "base/settings/router_memory.h"
 #include "base/settings/shown_value.h"
 #include "base/settings/size.h"
+#include "base/settings/standby_of.h"
 #include "base/settings/typed_list.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -237,6 +238,13 @@ Status Settings::set(Setting id, std::string_view value) {
       if (id == S::appendonly_stop_at && !std::ranges::all_of(split_exactly(canonical, ','), is_log_place)) {
         return refuse(spec, value, "expected places as a node prints them, such as 51f09c3e7a2b44d8:00000000000186a0, ",
                       "with commas between them");
+      }
+      // The status shows the value to everybody, and this error must not show a password either.
+      if (id == S::standby_of && value.contains('@'))
+        return refuse(spec, "...", "the URL must have no user or password; set masteruser and masterauth");
+      if (id == S::standby_of && !is_standby_value(value)) {
+        return refuse(spec, value.contains('?') ? "..." : value,
+                      "expected nobody, or a URL such as redis://host1,host2:7380 or rediss://host1");
       }
       if (id == S::unixsocketperm && !parse_permissions(value)) {
         return refuse(spec, value, "expected an octal number from 0 to 777");

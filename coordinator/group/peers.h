@@ -50,11 +50,18 @@ struct Peer {
   bool is_stopping = false;                              // of a router, or of the router inside a node
   bool is_asked_for_statement = false;
   std::vector<protocol::ClusterFiles> other_clusters;  // in a node's directory [data-never-hidden]
+  std::vector<protocol::FollowerReport> followers;     // of a router
 
   // Whether it has no lease, and asks the leader whether its users are the newest [admin-needs-contact].
   [[nodiscard]] bool relies_on_queries() const {
     return who.role == PeerRole::router || who.role == PeerRole::coordinator;
   }
+};
+
+// The newest report of this cluster's follower. It outlasts the link of the router that has passed it on.
+struct HeardStandby {
+  protocol::StandbyReport report;
+  Micros said_at = 0;
 };
 
 class Peers {
@@ -91,6 +98,8 @@ class Peers {
   [[nodiscard]] const Strangers& strangers() const { return strangers_; }
   [[nodiscard]] protocol::BackupNews& backups() { return backups_; }
   [[nodiscard]] const protocol::BackupNews& backups() const { return backups_; }
+  [[nodiscard]] std::optional<HeardStandby>& standby() { return standby_; }
+  [[nodiscard]] const std::optional<HeardStandby>& standby() const { return standby_; }
   [[nodiscard]] peer::Relays& relays() { return relays_; }
   [[nodiscard]] Micros next_tick() const { return relays_.next_tick(); }
   [[nodiscard]] const NameClaims& name_claims() const { return name_claims_; }
@@ -126,6 +135,7 @@ class Peers {
   NameClaims name_claims_{env_.micros(Setting::lease_ms)};
   OrderedRestart ordered_restart_;
   protocol::BackupNews backups_;
+  std::optional<HeardStandby> standby_;
   TableHistory tables_;
   std::vector<ConnId> tables_due_;         // links that may need the newest table, although it is not new in this turn
   std::vector<ConnId> tables_in_transit_;  // links whose table may still wait to leave

@@ -57,6 +57,7 @@ struct LeaderRequest {
   protocol::RespVersion resp = protocol::RespVersion::resp2;
   bool of_router = false;          // its sender can take it to other places, as ReplyStatus::spans and misplaced ask
   bool only_asks_outcome = false;  // it must not run; see protocol::kOutcomeQuery
+  bool is_follower = false;        // its client is the follower of a standby [standby-state]
   bool tracks = false;             // its sender is told when the locks that it names change [locks-tracked]
   protocol::UserRef user;          // by whose rights its scripts run; nullptr: they are not limited [scripts-judged]
   uint64_t users_revision = 0;     // by which it was judged [requests-state-revision]

@@ -36,6 +36,8 @@ class LockHost {
   [[nodiscard]] virtual const engine::Catalogue& scripts() const = 0;
   [[nodiscard]] virtual const ClusterVersion& version() const = 0;
   [[nodiscard]] virtual uint64_t lock_count_max() const = 0;
+  // The error for the writes of this request; empty if it may write [standby-state]. The text is static.
+  [[nodiscard]] virtual std::string_view write_refusal(const LeaderRequest&) const { return {}; }
   // Returns the error for a request that the coordinators' disks or memory cannot hold, or the empty text
   // [growth-refused, state-fits].
   [[nodiscard]] virtual std::string refuse_growth(const Growth&) const { return {}; }

@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "engine/keyspace/entry.h"
 #include "protocol/slot.h"
+#include "protocol/standby.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -26,13 +27,29 @@ std::string shown(std::string_view text) { return printable(text.substr(0, kLogg
 
 std::string integer_reply(uint64_t number) { return concat(':', number, "\r\n"); }
 
+// What a script does is judged when it does it.
+bool writes_locks(const LeaderRequest& request) {
+  if (!request.is_transaction()) return request.spec->has(protocol::kWrite);
+  const Result<protocol::Transaction> transaction = protocol::parse_transaction(request.payload(), request.db);
+  ASSERT(transaction.ok(), "it was looked at when it came");
+  return std::ranges::any_of(transaction->commands,
+                             [](const auto& queued) { return queued.spec->has(protocol::kWrite); });
+}
+
+std::string refusal_reply(const LeaderRequest& request, std::string_view error) {
+  return protocol::error_reply(request.is_transaction() ? protocol::exec_refusal(error) : std::string(error));
+}
+
 }  // namespace
 
 LockResult LockRunner::run(const LeaderRequest& request, bool is_next) {
   const Activity activity(request);
   context_.looks.take(kLooksPerRequest);
   result_ = {};
-  trial_.run_as(request.user);
+  // [standby-state]. A grant that nobody has heard of is given back in any state.
+  const std::string_view refusal = request.gives_back == 0 ? context_.host.write_refusal(request) : std::string_view();
+  trial_.run_as(request.user, refusal);
+  if (!refusal.empty() && writes_locks(request)) return {End::answered, refusal_reply(request, refusal)};
   try {
     std::string reply = request.is_transaction() ? run_transaction(request) : run_command(request, is_next);
     LockTrial::Kept kept = trial_.keep();

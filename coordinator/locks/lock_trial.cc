@@ -77,7 +77,8 @@ engine::ExecContext LockTrial::context_for(uint8_t db, size_t reply_bytes_max) {
   return context;
 }
 
-void LockTrial::run_as(protocol::UserRef user) {
+void LockTrial::run_as(protocol::UserRef user, std::string_view write_refusal) {
+  write_refusal_ = write_refusal;
   user_ = std::move(user);
   refusals_.clear();
   failed_calls_.clear();

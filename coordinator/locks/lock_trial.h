@@ -57,8 +57,8 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
 
   [[nodiscard]] Millis now() const { return now_; }
 
-  // The scripts of this unit run as `user` [scripts-judged].
-  void run_as(protocol::UserRef user);
+  // The scripts of this unit run as `user` [scripts-judged]. `write_refusal` has to be static; see engine::ScriptHost.
+  void run_as(protocol::UserRef user, std::string_view write_refusal = {});
   // The calls that were refused since run_as().
   [[nodiscard]] const protocol::ScriptRefusals& refusals() const { return refusals_; }
   [[nodiscard]] const engine::FailedCalls& failed_calls() const { return failed_calls_; }
@@ -102,6 +102,7 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   [[nodiscard]] bool leaves_for_all_slots() override;
   [[nodiscard]] const engine::Catalogue& catalogue() const override { return context_.host.scripts(); }
   [[nodiscard]] protocol::UserRef user() const override { return user_; }
+  [[nodiscard]] std::string_view write_refusal() const override { return write_refusal_; }
   void refused(const protocol::Denial& denial) override { refusals_.note(denial); }
   void calls_failed(const engine::FailedCalls& failed) override { failed_calls_.append(failed); }
   [[nodiscard]] bool out_of_memory() const override { return space_.bytes() >= kLockBytesMax; }
@@ -135,6 +136,7 @@ class LockTrial final : private engine::ScriptHost, private engine::Pacer, priva
   std::set<LockKey> found_by_steps_;
   // Of the unit.
   protocol::UserRef user_;
+  std::string_view write_refusal_;
   protocol::ScriptRefusals refusals_;
   engine::FailedCalls failed_calls_;
   engine::Undo undo_;

@@ -246,6 +246,20 @@ struct StatusSummary {
     std::optional<int64_t> count_age_ms;  // since the leader began its last reading of that file
     int64_t heard_age_ms = 0;             // since the oldest of the last lease renewals in the ring
   };
+  // A server that follows this cluster.
+  struct Follower {
+    std::string router, address;
+    std::string kind;  // "chainring" or "redis"
+    uint64_t cut = 0;  // it has all changes of earlier cuts; 0: it is still loading its snapshot
+    int64_t lag_ms = 0;
+  };
+  // This cluster refuses writes [standby-state].
+  struct Standby {
+    std::string of;         // the setting standby-of
+    std::string state;      // as its follower has said; "silent" if that says nothing, and "idle" if `of` is "nobody"
+    int64_t lag_ms = -1;    // -1: unknown
+    std::string note = {};  // empty for HTTP, because it may name a key [page-is-public]
+  };
   struct Quarantined {
     std::string command, digest, process;
     int64_t left_ms = 0;
@@ -290,10 +304,12 @@ struct StatusSummary {
   std::vector<Problem> problems;
   std::vector<Problem> warnings;  // risks that the operator may have accepted
   std::vector<Suggestion> suggestions;
-  bool sharding = true;            // false: all keys are in one slot [one-slot]
-  bool keys_moving = false;        // to the slots that new placement rules give them
-  std::optional<HomeReport> home;  // absent if all keys are spread, and in earlier releases
-  bool shut_down = false;          // not in the JSON, so only the text of RING STATUS shows it
+  bool sharding = true;                            // false: all keys are in one slot [one-slot]
+  bool keys_moving = false;                        // to the slots that new placement rules give them
+  std::optional<HomeReport> home;                  // absent if all keys are spread, and in earlier releases
+  std::optional<std::vector<Follower>> followers;  // absent if there is none
+  std::optional<Standby> standby;
+  bool shut_down = false;  // not in the JSON, so only the text of RING STATUS shows it
 };
 BOOST_DESCRIBE_STRUCT(StatusSummary::Coordinator, (),
                       (name, host, port, state, applied, last_heard_ms, voter, clock_ahead_ms, incarnation, ready))
@@ -316,6 +332,8 @@ BOOST_DESCRIBE_STRUCT(StatusSummary::WentBack, (), (version, slots, moment_ms, l
 BOOST_DESCRIBE_STRUCT(StatusSummary::Scaling, (),
                       (wanted, nodes, running, missing, joining, leaving, unsettled, count_trouble, count_age_ms,
                        heard_age_ms))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Follower, (), (router, address, kind, cut, lag_ms))
+BOOST_DESCRIBE_STRUCT(StatusSummary::Standby, (), (of, state, lag_ms, note))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Quarantined, (), (command, digest, process, left_ms))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Problem, (), (kind, what, next, severity))
 BOOST_DESCRIBE_STRUCT(StatusSummary::Suggestion, (), (kind, what, next, rules))
@@ -323,7 +341,7 @@ BOOST_DESCRIBE_STRUCT(StatusSummary, (),
                       (cluster_id, generation, version, leader, term, copies, wire_version, coordinators, members,
                        routers, slots, load, hot_slots, reshard, scaling, locks, users, settings, stop, last_loss,
                        log_wait, went_back, pause_ms, expiry_held, quarantine, problems, warnings, suggestions,
-                       keys_moving, sharding, upgrade, hit_curve, home))
+                       keys_moving, sharding, upgrade, hit_curve, home, followers, standby))
 
 // Whether some node writes an append-only log.
 [[nodiscard]] inline bool has_logs(const StatusSummary& status) {

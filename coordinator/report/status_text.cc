@@ -186,6 +186,25 @@ std::string routers_text(const StatusReport& report) {
   return table.text();
 }
 
+std::string lag_text(int64_t ms) { return concat(ms / 1000, '.', ms % 1000 / 100, " s"); }
+
+std::string followers_text(const std::vector<StatusReport::Follower>& followers) {
+  TextTable table({"FOLLOWER", "KIND", "ROUTER", "STATE", "LAG"});
+  for (const auto& one : followers) {
+    table.add({printable(one.address), printable(one.kind), printable(one.router),
+               one.cut == 0 ? "copying" : "following", lag_text(one.lag_ms)});
+  }
+  return table.text();
+}
+
+std::string standby_text(const StatusReport& report) {
+  if (!report.standby) return "";
+  const auto& [of, state, lag_ms, note] = *report.standby;
+  return concat(printable(concat("standby of ", of, ": ", state, lag_ms < 0 ? "" : concat(", lag ", lag_text(lag_ms)),
+                                 note.empty() ? "" : "; ", note)),
+                '\n');
+}
+
 std::string epochs_text(const StatusReport& report) {
   const auto by_epoch = [](const auto& a, const auto& b) { return a.epoch < b.epoch; };
   const auto [least, greatest] = std::minmax_element(report.ranges.begin(), report.ranges.end(), by_epoch);
@@ -320,9 +339,10 @@ std::string to_text(const StatusReport& report) {
   append_text(out, coordinators_text(report), '\n', members_text(report), workers_text(report),
               explanations_text(report), '\n');
   if (!report.routers.empty()) append_text(out, routers_text(report), '\n');
+  if (report.followers) append_text(out, followers_text(*report.followers), '\n');
   append_text(
-      out, slots_text(report), problems_text(report), logs_text(report), wanted_nodes_text(report),
-      "reshard: ", reshard_text(report.reshard), '\n', moves_text(report),
+      out, slots_text(report), standby_text(report), problems_text(report), logs_text(report),
+      wanted_nodes_text(report), "reshard: ", reshard_text(report.reshard), '\n', moves_text(report),
       report.keys_moving ? "rules: keys are moving to their new slots; RING RULES STATUS shows the progress\n" : "",
       cache_text(report.load), locks_text(report), report.users > 1 ? concat("users: ", report.users, '\n') : "",
       settings_text(report));

@@ -115,6 +115,12 @@ void Grants::on_subscribe(ConnId conn, Peer& peer, const protocol::Frame& frame)
   }
   leader_.on_router_report(*subscribe);
   take_backup_news(*subscribe);
+  peer.followers = subscribe->followers;
+  if (const std::optional<protocol::StandbyReport>& report = subscribe->standby) {
+    const Millis age_ms = std::clamp<Millis>(report->age_ms, 0, protocol::StandbyReport::kSilentAfterMs);
+    const Micros said_at = env_.now.mono - age_ms * kMicrosPerMilli;
+    if (!peers_.standby() || said_at >= peers_.standby()->said_at) peers_.standby() = HeardStandby{*report, said_at};
+  }
   peer.shared_revision = known_revision(subscribe->shared_revision);
   user_feed_.send(conn);
   if (peer.shared_revision != state_.shared_revision()) shared_.send(conn);

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "protocol/resp.h"
+#include "protocol/standby.h"
 #include "session/users/judge.h"
 
 namespace chainring::coordinator {
@@ -13,6 +14,10 @@ std::string Replies::refuse_growth(const Growth& growth) const {
   const MemoryLimit limit = group_.least_memory();
   if (!memory_.admits(state_.memory_bytes(limit.bytes), limit.bytes, growth)) return full_memory_error(limit);
   return group_.refuse_growth(state_.snapshot_bytes(), growth);
+}
+
+std::string_view Replies::write_refusal(const LeaderRequest& request) const {
+  return protocol::write_refusal(!state_.shared_settings().standby_of(env_.settings).empty(), request.is_follower);
 }
 
 // A follower's state may still be catching up, so each term starts afresh.

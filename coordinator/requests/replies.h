@@ -25,6 +25,7 @@ class Replies final : public LockHost {
   void outcome_unknown(const Origin& origin) override { error(origin, protocol::errors::kOutcomeUnknown); }
   [[nodiscard]] bool stops_revoked(LeaderRequest& request) override;
   [[nodiscard]] std::string refuse_growth(const Growth& growth) const override;
+  [[nodiscard]] std::string_view write_refusal(const LeaderRequest& request) const override;
   [[nodiscard]] const MemoryBudget& budget() const override { return env_.settings.memory_budget(); }
   void follow_memory();  // in each turn
   // Whether an entry of this size has to wait until a snapshot has shortened the log [state-fits].

@@ -150,6 +150,8 @@ void SharedRequests::run(LeaderRequest request) {
     return propose(
         refuse_new_values(plan_settings(request.command(), locks_.time()), state_, env_.version().current()));
   }
+  const std::string_view refusal = request.spec->has(protocol::kWrite) ? replies_.write_refusal(request) : "";
+  if (!refusal.empty()) return propose(Result<ScriptsEntry>(Status(ErrorCode::invalid_argument, std::string(refusal))));
   propose(plan_scripts(request.command(), state_.scripts().catalogue()));
 }
 

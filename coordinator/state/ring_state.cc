@@ -124,6 +124,7 @@ void RingState::apply(const RecoverEntry& entry) {
   }
   if (!runs.empty()) intend(runs, false, false);
   note_loss(0);
+  note_start(true);       // the logged table does not tell of earlier ones
   ++placement_revision_;  // the target is computed anew
 }
 
@@ -230,6 +231,12 @@ void RingState::note_loss(uint32_t slots) {
   last_loss_ = {version_, std::min<uint32_t>(slots, kSlotCount), last_member};
 }
 
+void RingState::note_start(bool goes_back) {
+  if (!records_starts_) return;
+  last_start_.version = version_;
+  if (goes_back) last_start_.setback = version_;
+}
+
 // A member that begins slots gets a place. When its name has registered again meanwhile, the later incarnation gets it,
 // because each name has one place.
 void RingState::give_place(MemberId beginner) {
@@ -252,12 +259,16 @@ void RingState::restart_after_stop() {
 void RingState::apply(const ActivationEntry& entry) {
   if (entry.epoch == 0) return;
   const uint32_t left_before = slots_left();
-  bool taken_up = false, resumes = false;
+  bool taken_up = false, resumes = false, starts = false, goes_back = false;
   Ranges changed;
   changed.reserve(ranges_.size());
   for (protocol::TableRange& range : ranges_) {
     if (range.next_epoch == entry.epoch) {
       resumes = resumes || stop_.seal_of(range) != nullptr;
+      if (stop_.starts_from_disk(range)) {
+        starts = true;
+        goes_back = goes_back || stop_.append_logs.start().loses_writes_of(range.epoch);
+      }
       range.epoch = range.next_epoch;
       range.chain = std::move(range.next_chain);
       range.next_epoch = 0;
@@ -274,6 +285,7 @@ void RingState::apply(const ActivationEntry& entry) {
   if (resumes) note_setback({});
   stop_.forget_void_seals(ranges_);
   ranges_version_ = ++version_;
+  if (starts) note_start(goes_back);
   placement_revision_ += members_.evacuate_leaving(ranges_);
   refresh_states();
   members_.forget_gone(ranges_);
@@ -478,6 +490,7 @@ void RingState::apply(const ServeKeptEntry& entry) {
   });
   seal_after_crash(unsealed, entry.random, entry.time);
   intend(entry.runs, false, false);
+  note_start(true);
 }
 
 protocol::TableMessage RingState::table() const {
@@ -491,6 +504,8 @@ protocol::TableMessage RingState::table() const {
   message.saves = stop_.saves;
   message.seals = stop_.seals;
   message.last_loss = last_loss_.version;
+  message.last_start = last_start_.version;
+  message.last_setback = last_start_.setback;
   message.lock_prefixes = lock_prefixes_;
   message.coordinators = addresses_to_ask(coordinators_);
   message.rules = rules_;

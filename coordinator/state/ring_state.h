@@ -48,6 +48,13 @@ struct LossRecord {
   void fields(auto& a) { a(emptied_at, emptied_slots, went_back_at, last_before_outage); }
 };
 
+// The versions at which slots last started from disks, and last did so without all acknowledged writes [standby-kept].
+struct LastStart {
+  TableVersion version = 0;
+  TableVersion setback = 0;
+  void fields(auto& a) { a(version, setback); }
+};
+
 class RingState {
  public:
   // Each call increases the version when it changes anything in the table.
@@ -159,6 +166,8 @@ class RingState {
   [[nodiscard]] const RulesChange& rules_change() const { return rules_change_; }
   // Call it before each entry from kDeliveryVersion on. Earlier releases count neither setbacks nor done slots.
   void count_setbacks() { counts_setbacks_ = true; }
+  // Call it before each entry from kGrowthVersion on. Earlier snapshots have no LastStart.
+  void record_starts() { records_starts_ = true; }
   [[nodiscard]] const protocol::KeyMove& key_move() const { return key_move_; }
   [[nodiscard]] bool is_moving_keys() const { return key_move_.phase == protocol::RulesPhase::move; }
   [[nodiscard]] bool holds_keys_back() const {
@@ -177,7 +186,7 @@ class RingState {
       ranges_version_, epochs_, next_member_, stopped_, stopped_before_, members_, ranges_, placement_revision_,
       target_revision_, target_, slots_total_, reshard_, rules_, rules_change_);
     if (a.version() >= kGroupsVersion) a(key_move_);
-    if (a.version() >= kGrowthVersion) a(home_permille_);
+    if (a.version() >= kGrowthVersion) a(home_permille_, last_start_);
   }
   // Beside fields(), for snapshots of earlier formats do not have them.
   void read_later_fields(ByteReader& reader, bool with_stop) {
@@ -199,6 +208,7 @@ class RingState {
   void intend(const std::vector<IntendedRun>& runs, bool from_empty, bool planned);
   void seal_after_crash(const std::vector<IntendedRun>& runs, uint32_t random, Millis time);
   void note_loss(uint32_t slots);
+  void note_start(bool goes_back);  // in the present version
   void follow_outage();
   void declare_gone(const std::vector<MemberId>& members);
   void give_place(MemberId beginner);
@@ -238,6 +248,8 @@ class RingState {
   RulesChange rules_change_;
   protocol::KeyMove key_move_;
   bool counts_setbacks_ = false;  // it is in no snapshot
+  bool records_starts_ = false;   // nor is this
+  LastStart last_start_;
   PlaceSizes place_sizes_;
   StopNote stop_;
   LastLoss last_loss_;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/settings/settings.h"
 #include "base/time.h"
 #include "coordinator/locks/lock_commands.h"
 #include "coordinator/state/entries/shared_entries.h"
@@ -37,6 +38,11 @@ class SharedSettings {
   [[nodiscard]] uint64_t revision() const { return revision_; }
   [[nodiscard]] const std::vector<protocol::SharedSetting>& settings() const { return settings_; }  // by name
   [[nodiscard]] uint64_t resets() const { return resets_; }
+  // The value in force at a coordinator with these settings, which follow this state only at the end of a turn.
+  [[nodiscard]] std::string_view standby_of(const Settings& own) const {
+    const auto set = std::ranges::find(settings_, std::string_view("standby-of"), &protocol::SharedSetting::name);
+    return set == settings_.end() ? own.text(Setting::standby_of) : std::string_view(set->value);
+  }
   // What is left of CLIENT PAUSE at this lock time; 0: there is none.
   [[nodiscard]] Millis pause_left(Millis time) const { return std::max<Millis>(pause_until_ - time, 0); }
   [[nodiscard]] bool pauses_all() const { return pauses_all_; }

@@ -86,6 +86,7 @@ Result<Applied> State::apply(uint64_t index, std::string_view entry) {
   wire_version_ = std::max(wire_version_, version);
   if (version > kLastCommandSetWithoutHoldouts) ring_.begin_holdouts();
   if (wire_version_ >= kDeliveryVersion) ring_.count_setbacks();
+  if (wire_version_ >= kGrowthVersion) ring_.record_starts();
   Applied applied;
   const TableVersion table_before = ring_.version();
   if (type == EntryType::digest) {
@@ -254,6 +255,7 @@ bool State::run(uint64_t index, const RecoverWithSharedEntry& entry, Applied& ap
     blank.digest_ = digest_;
     blank.mark_ = mark_;
     blank.ring_.begin_holdouts();
+    if (wire_version_ >= kGrowthVersion) blank.ring_.record_starts();
     *this = std::move(blank);
   }
   run(index, recover, applied);

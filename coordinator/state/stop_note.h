@@ -25,6 +25,11 @@ struct StopNote {
   [[nodiscard]] const protocol::Seal* seal_of(const protocol::TableRange& range) const {
     return protocol::seal_of(seals, range);
   }
+  // Whether the range is sealed, and its next chain has loaded it. Members that never ended go on from their memory.
+  [[nodiscard]] bool starts_from_disk(const protocol::TableRange& range) const {
+    const auto is_new = [&](MemberId id) { return !std::ranges::contains(range.chain, id); };
+    return seal_of(range) != nullptr && std::ranges::any_of(range.next_chain, is_new);
+  }
   // On how many disks the range is known to be.
   [[nodiscard]] size_t disks_with(const protocol::TableRange& range) const {
     const protocol::Seal* const seal = seal_of(range);

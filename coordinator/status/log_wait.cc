@@ -205,9 +205,7 @@ std::optional<LogWait> log_wait(const RingState& ring, const StartPlanner& plann
 
 bool has_started_whole(const RingState& ring) {
   const protocol::LogStart& start = ring.stop().append_logs.start();
-  const auto is_whole = [](const protocol::LogSource& source) { return source.cut == protocol::kAllRecords; };
-  return start.id != 0 && !start.is_doubtful && !start.is_older && std::ranges::all_of(start.sources, is_whole) &&
-         slots_being_started(ring).none();
+  return start.id != 0 && start.is_whole() && slots_being_started(ring).none();
 }
 
 std::optional<StatusReport::WentBack> went_back(const RingState& ring) {

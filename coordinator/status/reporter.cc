@@ -98,6 +98,7 @@ void Reporter::metrics(MetricsWriter& out) const {
     out.ratio(Metric::coordinator_estimated_hit_ratio, point.hit_ratio, {concat(point.memory_percent)});
   quarantine_metrics(facts, out);
   write_sickness(facts, out);
+  write_standby_metrics(facts, out);
   find_problems(ring_, facts).write(out);
 }
 
@@ -158,6 +159,7 @@ const std::string& Reporter::status(StatusKind kind, Millis lock_time) {
 }
 
 void Reporter::tick(Millis lock_time) {
+  standby_.follow(state_.shared_settings().standby_of(env_.settings), env_.now.mono);
   if (history_.is_due(env_.now.mono)) {
     const StatusFacts facts = status_facts(lock_time);
     history_.sample(ring_, facts, env_.now.mono);
@@ -207,6 +209,7 @@ StatusReport Reporter::report_after_login(Millis lock_time) const {
   StatusFacts facts = status_facts(lock_time);
   if (facts.failed_backup) facts.failed_backup->cause = printable(peers_.backups().ended.failure);
   facts.shows_rules = true;
+  facts.standby = standby_.report(peers_.standby(), true, env_.now.mono);
   facts.has_weak_secret = peer::has_weak_secret(env_.settings, state_.user_list().lines);
   for (const auto& [conn, peer] : peers_.all()) {
     // A process may have another requirepass than the leader.
@@ -307,6 +310,8 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   facts.typed_lock_prefixes = group_.configured_lock_prefixes();
   facts.pause_ms = state_.shared_settings().pause_left(lock_time);
   facts.expiry_held = state_.expiry_hold().held();
+  facts.followers = followers_of(peers_);
+  facts.standby = standby_.report(peers_.standby(), false, env_.now.mono);
   facts.quarantined = state_.crashes().refused(lock_time);
   facts.stop = stop_status(ring_, leader_.start_planner());
   for (const auto& [id, report] : leader_.log_book().reports()) {

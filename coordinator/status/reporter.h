@@ -9,6 +9,7 @@
 #include "coordinator/status/load.h"
 #include "coordinator/status/log_events.h"
 #include "coordinator/status/redlock_hint.h"
+#include "coordinator/status/standby_status.h"
 #include "session/clients.h"
 
 namespace chainring::coordinator {
@@ -46,6 +47,7 @@ class Reporter {
   const RingState& ring_ = state_.ring();
   LoadHistory history_;
   RedlockHint redlock_;
+  StandbyWatch standby_;
   LogEvents log_events_{ring_, leader_.log_book(), env_.log};
   std::array<protocol::CachedStatus, kStatusKinds> cached_;
   std::string stop_logged_;

@@ -234,6 +234,8 @@ StatusSummary status_summary(const RingState& ring, const StatusFacts& facts) {
   status.went_back = went_back(ring);
   status.pause_ms = facts.pause_ms;
   status.expiry_held = facts.expiry_held;
+  if (!facts.followers.empty()) status.followers = facts.followers;
+  status.standby = facts.standby;
   for (const protocol::CrashReport& crash : facts.quarantined) {
     status.quarantine.push_back({crash.command, session::digest_text(crash.digest), crash.process, crash.left_ms});
   }

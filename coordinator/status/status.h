@@ -83,6 +83,8 @@ struct StatusFacts {
   std::string typed_lock_prefixes = {};           // the value that the leader was started with
   Millis pause_ms = 0;                            // what is left of CLIENT PAUSE
   bool expiry_held = false;
+  std::vector<StatusReport::Follower> followers;
+  std::optional<StatusReport::Standby> standby;
   std::vector<protocol::CrashReport> quarantined;  // one for each request that is refused [crash-once]
   struct FailedBackup {
     std::string router;

@@ -19,6 +19,7 @@
 #include "coordinator/status/security_status.h"
 #include "coordinator/status/shared_machines.h"
 #include "coordinator/status/sickness_status.h"
+#include "coordinator/status/standby_status.h"
 #include "engine/eviction/eviction.h"
 #include "raft/quorum.h"
 #include "ring/table.h"
@@ -507,6 +508,7 @@ Findings find_problems(const RingState& ring, const StatusFacts& facts) {
   find_unwritable_dirs(ring, facts, found);
   find_quarantined_requests(facts, found);
   find_failed_backup(facts, found);
+  find_standby_problems(facts, found);
   find_memory_problems(ring, facts, found);
   find_logs_behind(ring, facts, found);
   find_mixed_logs(ring, found);

@@ -47,6 +47,10 @@ bool may_begin(Call& call, uint8_t flags, bool read_only) {
     call.reply.error(kWritesInReadOnly);
     return false;
   }
+  if ((flags & kNoWrites) == 0 && call.context.scripts != nullptr && !call.context.scripts->write_refusal().empty()) {
+    call.reply.error(call.context.scripts->write_refusal());
+    return false;
+  }
   const bool needs_memory = (flags & (kNoWrites | kAllowOom)) == 0;
   if (needs_memory && call.context.scripts != nullptr && call.context.scripts->out_of_memory()) {
     call.reply.error(call.context.scripts->memory_error());

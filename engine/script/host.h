@@ -69,6 +69,8 @@ class ScriptHost {
   // Whether commands that need memory are refused, in scripts that do not allow for it.
   [[nodiscard]] virtual bool out_of_memory() const = 0;
   [[nodiscard]] virtual std::string_view memory_error() const { return protocol::errors::kOutOfMemory; }
+  // The error for each command that writes keys; empty if the script may write [standby-state].
+  [[nodiscard]] virtual std::string_view write_refusal() const { return {}; }
   // The answer to WAIT: how many other processes have the script's writes when its client gets the reply.
   [[nodiscard]] virtual size_t replicas() const { return 0; }
   // redis.log(): `level` from 0 (debug) to 3 (warning). Clients can write as much as they like.

@@ -326,6 +326,9 @@ std::string_view Run::refusal(const protocol::CommandSpec* command) const {
     return kWriteInReadOnly;
   }
   if (!Database::runs(command->id) && !runs_in_session(command->id) && !covers_all_slots(*command)) return kNotAllowed;
+  if (command->has(protocol::kWrite) && host_ != nullptr) {
+    if (const std::string_view error = host_->write_refusal(); !error.empty()) return error;
+  }
   const bool is_full = executor_ == nullptr && host_ != nullptr && host_->out_of_memory();
   return is_full && needs_memory(*command) ? host_->memory_error() : std::string_view();
 }

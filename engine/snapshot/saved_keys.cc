@@ -47,7 +47,8 @@ void SavedKeys::FrozenKey::read(size_t work) {
 }
 
 void SavedKeys::FrozenKey::recount() {
-  const uint64_t bytes = sizeof *this + written.held_bytes() + dropped_bytes + (value ? value->held_bytes() : 0);
+  const uint64_t bytes = sizeof *this + written.held_bytes() + deadline_ops.held_bytes() + dropped_bytes +
+                         (value ? value->held_bytes() : 0);
   owner.held_bytes_ += bytes - std::exchange(counted_bytes, bytes);
 }
 
@@ -60,6 +61,7 @@ void SavedKeys::prefer(const FrozenKey& key) {
 void SavedKeys::write(const Entry& entry, uint8_t db, Output& out) const {
   write_key_prefix(out.writer, entry, db, std::exchange(out.selected, db));
   out.piece.hashes_with_deadlines += write_record(out.writer, entry, clock_) ? 1 : 0;
+  if (tells_deadlines_) append_deadline_ops(entry, db, clock_.now, out.piece.deadline_ops);
   ++out.piece.keys;
 }
 
@@ -75,6 +77,7 @@ void SavedKeys::freeze(const Entry& entry, uint8_t db) {
   RdbWriting out{.writer = writer, .entry = entry, .clock = clock_, .in_file = true};
   const bool is_string = entry.type() == ValueType::string;
   key.value = is_string ? freeze_string(out, texts) : type_ops(entry.type()).rdb.freeze(out, texts);
+  if (tells_deadlines_) key.value = key.deadline_ops.collect(entry, db, clock_.now, std::move(key.value), texts);
   if (key.value != nullptr) {
     snapshots_.pin(key, entry);
   } else {
@@ -88,9 +91,10 @@ void SavedKeys::save(const Entry& entry, uint8_t db) {
   if (record_bytes(entry) > copied_bytes_max_) return freeze(entry, db);
   if (batches_.empty() || batches_.back().piece.records.size() >= copied_bytes_max_) batches_.emplace_back();
   std::string& records = batches_.back().piece.records;
-  held_bytes_ -= records.size();
+  const std::string& deadline_ops = batches_.back().piece.deadline_ops;
+  held_bytes_ -= records.size() + deadline_ops.size();
   write(entry, db, batches_.back().out);
-  held_bytes_ += records.size();
+  held_bytes_ += records.size() + deadline_ops.size();
   if (records.size() >= copied_bytes_max_) records.shrink_to_fit();
 }
 
@@ -118,14 +122,15 @@ size_t SavedKeys::take_whole(size_t work_max, Snapshot::Piece& piece) {
     piece.records += batch.records;
     piece.keys += batch.keys;
     piece.hashes_with_deadlines += batch.hashes_with_deadlines;
-    held_bytes_ -= batch.records.size();
-    work += batch.records.size();
+    piece.deadline_ops += batch.deadline_ops;
+    held_bytes_ -= batch.records.size() + batch.deadline_ops.size();
+    work += batch.records.size() + batch.deadline_ops.size();
   }
   while (work < work_max && !whole_.empty()) {
     FrozenKey& key = whole_.front();
     key.read(whole_bytes_max_);
     if (key.value == nullptr) {
-      work += key.written.take(SIZE_MAX, piece.records);
+      work += key.written.take(SIZE_MAX, piece.records) + key.deadline_ops.take(SIZE_MAX, piece.deadline_ops);
       finish_first(whole_, piece);
     } else {
       work += whole_bytes_max_;
@@ -143,7 +148,8 @@ void SavedKeys::take_long(size_t work_max, Snapshot::Piece& piece) {
     key.read(step);
     work += std::max(step, key.written.take(work_max - work, piece.long_part));
   }
-  is_within_long_ = key.value != nullptr || !key.written.empty();
+  key.deadline_ops.take(work_max, piece.deadline_ops);
+  is_within_long_ = key.value != nullptr || !key.written.empty() || !key.deadline_ops.empty();
   is_within_long_ ? key.recount() : finish_first(long_, piece);
 }
 
@@ -158,7 +164,8 @@ void SavedKeys::clear() {
   const auto free_some = [batches, keys] {
     if (keys->empty()) return erase_last(*batches);
     FrozenKey& key = keys->back();
-    return key.written.free_some() || (key.value != nullptr && key.value->free_some()) || erase_last(*keys);
+    return key.written.free_some() || key.deadline_ops.free_some() ||
+           (key.value != nullptr && key.value->free_some()) || erase_last(*keys);
   };
   snapshots_.free_later(free_some);
 }

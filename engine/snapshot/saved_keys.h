@@ -10,6 +10,7 @@
 
 #include "engine/keyspace/snapshots.h"
 #include "engine/rdb/rdb_value.h"
+#include "engine/snapshot/deadline_ops.h"
 #include "engine/snapshot/frozen_value.h"
 #include "engine/snapshot/snapshot.h"
 
@@ -21,7 +22,8 @@ class SavedKeys {
       : snapshots_(snapshots),
         clock_{.now = start.expired_by},
         copied_bytes_max_(start.copied_bytes_max),
-        whole_bytes_max_(start.whole_bytes_max) {}
+        whole_bytes_max_(start.whole_bytes_max),
+        tells_deadlines_(start.tells_deadlines) {}
 
   // Appends records to one piece. Lifetime: nobody else may append to the piece meanwhile.
   struct Output {
@@ -65,8 +67,9 @@ class SavedKeys {
     SavedKeys& owner;
     std::list<FrozenKey>::iterator place;
     bool is_long = false;
-    bool has_deadlines = false;          // of fields
-    RdbQueue written;                    // the next bytes of the record
+    bool has_deadlines = false;  // of fields
+    RdbQueue written;            // the next bytes of the record
+    DeadlineOps deadline_ops;
     std::unique_ptr<FrozenValue> value;  // nullptr when all of it is written
     uint64_t dropped_bytes = 0;          // of the entry, if only snapshots keep it
     uint64_t counted_bytes = 0;          // its part of held_bytes()
@@ -81,6 +84,7 @@ class SavedKeys {
   const FieldClock clock_;
   const size_t copied_bytes_max_;
   const size_t whole_bytes_max_;
+  const bool tells_deadlines_;
   std::list<Batch> batches_;
   std::list<FrozenKey> whole_;
   std::list<FrozenKey> long_;

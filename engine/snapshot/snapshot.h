@@ -39,6 +39,7 @@ class Snapshot {
     // A late change copies a key of up to this size at once. REQUIRES: it is from 1 to whole_bytes_max.
     size_t copied_bytes_max = size_t{16} << 10;
     size_t whole_bytes_max = size_t{256} << 10;  // a larger key is given out by read_long()
+    bool tells_deadlines = false;                // see Piece::deadline_ops
   };
 
   // Both strings select their own databases, so other records may stand between two pieces.
@@ -46,6 +47,9 @@ class Snapshot {
     std::string records;  // whole keys
     // The next bytes of one long key. Until its end, nothing else may follow them in the file.
     std::string long_part;
+    // Ops that give hash fields their deadlines, for a server that skips those in the file. Each deadline is in one
+    // piece.
+    std::string deadline_ops;
     uint64_t keys = 0;  // that are complete with this piece
     uint64_t hashes_with_deadlines = 0;
   };

@@ -42,7 +42,8 @@ std::string_view Backups::arm(ConnId via, const protocol::BackupRequest& request
   if (attempts_.size() == kAttemptsMax) return "is serving too many backups";
   if (request.cut <= view_.cut.number()) return "had passed the cut when it was asked";
   const Micros abandoned_at = view_.now.mono + protocol::kBackupPatience * view_.request_timeout();
-  attempts_.insert_or_assign(request.attempt, Attempt{via, request.cut, request.map, abandoned_at});
+  attempts_.insert_or_assign(request.attempt, Attempt{via, request.cut, request.map, abandoned_at, request.is_followed,
+                                                      request.tells_deadlines});
   return {};
 }
 
@@ -59,8 +60,9 @@ void Backups::on_cut() {
     attempt.refusal = refusal_at_cut(attempt);
     if (!attempt.refusal.empty()) continue;
     attempt.bytes_at_cut = store_.database()->memory_bytes();
-    attempt.taken = std::make_unique<SlotsAtCut>(
-        store_, attempt.cut, store_.chains().headed(view_.table.headed_by(view_.self)), view_.key_time());
+    attempt.taken =
+        std::make_unique<SlotsAtCut>(store_, attempt.cut, store_.chains().headed(view_.table.headed_by(view_.self)),
+                                     view_.key_time(), attempt.tells_deadlines);
   }
   if (database != nullptr) database->store().set_cut(view_.cut.number());
   limit_memory();
@@ -93,8 +95,21 @@ std::string_view Backups::advance(Attempt& attempt, const protocol::BackupReques
   } else if (request.step == BackupStep::confirm) {
     if (!view_.serving() || !taken.is_still_headed()) return kHeadsOtherSlots;
     reply.is_complete = true;
+    if (attempt.is_followed) return confirm_stream(attempt, reply);
   } else {
     reply.is_complete = taken.is_settled() && snapshot.is_done();
+  }
+  return {};
+}
+
+// A later head must not make a record that belongs to the snapshot, so the earlier cuts have to be closed.
+std::string_view Backups::confirm_stream(const Attempt& attempt, protocol::BackupReply& reply) const {
+  const StreamBacklog& stream = store_.chains().stream();
+  for (const auto& [first, last] : attempt.taken->slots()) {
+    for (Slot slot = first; slot <= last; ++slot) {
+      if (!stream.keeps(slot, attempt.cut)) return "has not kept the changes since the cut; see stream-backlog";
+      reply.is_complete &= stream.closed_below(slot) >= attempt.cut;
+    }
   }
   return {};
 }
@@ -116,6 +131,7 @@ void Backups::read(engine::Snapshot& snapshot, const protocol::BackupRequest& re
   reply.hashes_with_deadlines = piece_.hashes_with_deadlines;
   reply.records = piece_.records;
   reply.long_part = piece_.long_part;
+  reply.deadline_ops = piece_.deadline_ops;
 }
 
 // What each snapshot may hold even in a full node. REQUIRES: there is an attempt.

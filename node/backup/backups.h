@@ -39,6 +39,8 @@ class Backups {
     protocol::Cut cut = 0;
     std::string map = {};
     Micros abandoned_at = 0;
+    bool is_followed = false;
+    bool tells_deadlines = false;
     std::string_view refusal = {};                // at the cut; a constant
     std::unique_ptr<SlotsAtCut> taken = nullptr;  // from the cut on
     uint64_t bytes_at_cut = 0;                    // of the database
@@ -49,6 +51,7 @@ class Backups {
   [[nodiscard]] std::string_view refusal_at_cut(const Attempt& attempt) const;
   [[nodiscard]] std::string_view advance(Attempt& attempt, const protocol::BackupRequest& request,
                                          protocol::BackupReply& reply);
+  [[nodiscard]] std::string_view confirm_stream(const Attempt& attempt, protocol::BackupReply& reply) const;
   void read(engine::Snapshot& snapshot, const protocol::BackupRequest& request, protocol::BackupReply& reply);
   [[nodiscard]] uint64_t share() const;
   void limit_memory();

@@ -5,7 +5,8 @@
 
 namespace chainring::node {
 
-SlotsAtCut::SlotsAtCut(Store& store, protocol::Cut cut, std::vector<protocol::SlotRange> slots, Millis now)
+SlotsAtCut::SlotsAtCut(Store& store, protocol::Cut cut, std::vector<protocol::SlotRange> slots, Millis now,
+                       bool tells_deadlines)
     : store_(store), cut_(cut), slots_(std::move(slots)) {
   for (const protocol::SlotRange& range : slots_) {
     for (Slot slot = range.first; slot <= range.last; ++slot) note_work_in(slot);
@@ -13,8 +14,9 @@ SlotsAtCut::SlotsAtCut(Store& store, protocol::Cut cut, std::vector<protocol::Sl
   std::vector<Slot> unsettled;
   unsettled.reserve(open_.size());
   for (const auto& [headed, open] : open_) unsettled.push_back(headed.first);
-  snapshot_ = std::make_unique<engine::Snapshot>(
-      store.database()->store(), engine::Snapshot::Start{cut, slots_, unsettled, store.expiry_stop.limit(now)});
+  engine::Snapshot::Start start{cut, slots_, unsettled, store.expiry_stop.limit(now)};
+  start.tells_deadlines = tells_deadlines;
+  snapshot_ = std::make_unique<engine::Snapshot>(store.database()->store(), start);
 }
 
 void SlotsAtCut::note_work_in(Slot slot) {

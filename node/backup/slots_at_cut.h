@@ -19,7 +19,8 @@ class SlotsAtCut {
  public:
   // `now` is the time of keys. REQUIRES: the node has its lease and heads the slots, and nothing has run since its cut
   // number has reached `cut`.
-  SlotsAtCut(Store& store, protocol::Cut cut, std::vector<protocol::SlotRange> slots, Millis now);
+  SlotsAtCut(Store& store, protocol::Cut cut, std::vector<protocol::SlotRange> slots, Millis now,
+             bool tells_deadlines = false);
 
   [[nodiscard]] const std::vector<protocol::SlotRange>& slots() const { return slots_; }
   [[nodiscard]] engine::Snapshot& snapshot() { return *snapshot_; }

@@ -23,22 +23,30 @@ WriteAnswer answer_in(const RecordQueue::Record& record) {
 }  // namespace
 
 bool Applier::apply(SlotState& state, const protocol::RecordHead& head, const RecordBody& body) {
-  if (!body.earlier.empty() && body.earlier.back().number == protocol::kRecordMessages) [[unlikely]]
-    return apply_with_messages(state, head, body);
+  if (!body.earlier.empty() && body.earlier.back().number >= protocol::kRecordStamp) [[unlikely]]
+    return apply_with_extras(state, head, body);
   return apply_changes(state, head, body);
 }
 
-[[gnu::noinline]] bool Applier::apply_with_messages(SlotState& state, const protocol::RecordHead& head,
-                                                    const RecordBody& body) {
+[[gnu::noinline]] bool Applier::apply_with_extras(SlotState& state, const protocol::RecordHead& head,
+                                                  const RecordBody& body) {
   RecordBody changes = body;
-  changes.earlier.pop_back();
-  if (!apply_changes(state, head, changes)) return false;
-  if (mailboxes_.keep(head.slot, body.earlier.back().reply, body.ops, observer_.unstaged())) return true;
+  const auto take = [&](uint64_t number) {
+    if (changes.earlier.empty() || changes.earlier.back().number != number) return std::string_view();
+    const std::string_view extra = changes.earlier.back().reply;
+    changes.earlier.pop_back();
+    return extra;
+  };
+  const std::string_view messages = take(protocol::kRecordMessages);
+  const std::string_view stamp = take(protocol::kRecordStamp);
+  if (!apply_changes(state, head, changes, stamp)) return false;
+  if (messages.empty() || mailboxes_.keep(head.slot, messages, body.ops, observer_.unstaged())) return true;
   broken_ = not_applicable(head, {ErrorCode::corrupt, "its messages are malformed"});
   return false;
 }
 
-bool Applier::apply_changes(SlotState& state, const protocol::RecordHead& head, const RecordBody& body) {
+bool Applier::apply_changes(SlotState& state, const protocol::RecordHead& head, const RecordBody& body,
+                            std::string_view stamp) {
   ASSERT(head.sequence == state.applied + 1, "records are applied strictly in sequence");
   if (Status applied = observer_.apply(head.slot, body.ops); !applied.ok()) {
     broken_ = not_applicable(head, applied);
@@ -47,6 +55,8 @@ bool Applier::apply_changes(SlotState& state, const protocol::RecordHead& head, 
   if (head.sender != 0) senders_.record_all(head, body.earlier, body.long_reply.empty() ? body.reply : body.long_reply);
   log_record(head, body);
   if (backlog_.records(head.slot)) backlog_.add(head, {body.bytes});
+  if (stream_.is_on()) [[unlikely]]
+    stream_.add(head, stamp, body.ops);
   ++applied_;
   state.applied = head.sequence;
   state.last_time = head.time;
@@ -64,6 +74,7 @@ bool Applier::apply_copy(Slot slot, std::string_view ops) {
 void Applier::drop(Slot slot, bool outlived) {
   if (ChainLog* const log = writing_log()) log->dropped(slot);
   backlog_.forget(slot);
+  stream_.end(slot);
   holds_.forget(slot);
   observer_.dropped(slot, outlived);
   mailboxes_.forget_slot(slot);  // the observer may still have sent some

@@ -12,6 +12,7 @@
 #include "node/chain/mailboxes.h"
 #include "node/chain/record.h"
 #include "node/chain/slot_state.h"
+#include "node/chain/stream_backlog.h"
 #include "node/chain/sync_holds.h"
 #include "node/deduplication/deduplication_tables.h"
 
@@ -45,6 +46,8 @@ class Applier {
   [[nodiscard]] bool answer_as_tail(const RecordQueue::Record& record, MemberId head);
 
   [[nodiscard]] Backlog& backlog() { return backlog_; }
+  [[nodiscard]] StreamBacklog& stream() { return stream_; }
+  [[nodiscard]] const StreamBacklog& stream() const { return stream_; }
   [[nodiscard]] Mailboxes& mailboxes() { return mailboxes_; }
   [[nodiscard]] const Mailboxes& mailboxes() const { return mailboxes_; }
 
@@ -70,8 +73,9 @@ class Applier {
   [[nodiscard]] uint64_t records_applied() const { return applied_; }  // since the start
 
  private:
-  [[nodiscard]] bool apply_with_messages(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
-  [[nodiscard]] bool apply_changes(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
+  [[nodiscard]] bool apply_with_extras(SlotState& state, const protocol::RecordHead& head, const RecordBody& body);
+  [[nodiscard]] bool apply_changes(SlotState& state, const protocol::RecordHead& head, const RecordBody& body,
+                                   std::string_view stamp = {});
   void add_share(const OfferedMemory& memory);
   void remove_share(const OfferedMemory& memory);
 
@@ -81,6 +85,7 @@ class Applier {
   AnswerSink* answers_ = nullptr;
   ChainLog* log_ = nullptr;
   SyncHolds holds_;
+  StreamBacklog stream_;
   Status broken_;
   size_t pending_bytes_ = 0;
   boost::unordered_flat_map<const OfferedMemory*, size_t> shares_;  // how many kept records have their ops there

@@ -14,7 +14,8 @@ namespace {
 // turn also costs a system call, a ping and a turn of the learner.
 constexpr size_t kCopyBytesPerTurn = size_t{64} << 10;
 
-// What the longest record holds beside its ops and replies: the hashes of its keys, its messages, and numbers.
+// What the longest record holds beside its ops and replies: the hashes of its keys, its messages, and numbers. Only a
+// short record has a stamp that lists ops [short-records].
 constexpr size_t kAroundOpsBytesMax = protocol::kParsedBytesMax / protocol::kParsedKeyBytes * sizeof(uint64_t) +
                                       SlotDeduplication::kAnswersMax * 16 + 2 * protocol::kRecordMessagesBytesMax +
                                       1024;
@@ -47,6 +48,13 @@ static_assert(kOpsBytesMax + 4 * SlotDeduplication::kRoomBytes <= kOpsAndReplies
 
 [[gnu::noinline]] void add_messages(RecordBody& body, std::string_view messages) {
   body.earlier.push_back({protocol::kRecordMessages, messages});
+}
+
+[[gnu::noinline]] void add_to_stream(StreamBacklog& stream, const protocol::RecordHead& head, const LocalRecord& record,
+                                     RecordBody& body) {
+  const std::string_view stamp = stream.make_stamp(head.slot, record.ops, record.key_hashes.empty());
+  stream.add(head, stamp, record.ops);
+  if (!stamp.empty()) body.earlier.push_back({protocol::kRecordStamp, stamp});
 }
 
 [[gnu::noinline]] std::string_view key_hashes_of(const RecordQueue::Record& record) {
@@ -99,6 +107,8 @@ std::vector<protocol::SlotRange> Chains::headed(std::span<const protocol::SlotRa
   applier_.log_record(head, body);
   const bool is_held = holds().any(record.slot);
   if (is_held) head.kind = protocol::RecordKind::unsynced;
+  if (stream().is_on()) [[unlikely]]
+    add_to_stream(stream(), head, record, body);
   if (record.messages != nullptr) [[unlikely]]
     add_messages(body, *record.messages);
   std::string_view end = record.value;

@@ -71,7 +71,10 @@ class Chains {
   }
 
   // Sets the cut number under which records are made from now on [one-cut].
-  void note_cut(protocol::Cut number) { cut_ = static_cast<uint32_t>(number); }
+  void note_cut(protocol::Cut number) {
+    cut_ = static_cast<uint32_t>(number);
+    stream().note_cut(number);
+  }
 
   // ---- at the head --------------------------------------------------------------------------------------------------
 
@@ -106,9 +109,9 @@ class Chains {
   [[nodiscard]] Micros quiet_time(Slot slot, uint64_t key_hash, Incarnation sender, uint64_t answered_below);
   // Somebody waits until this record is committed [lazy-acks].
   void want_commit(Slot slot, Sequence sequence) { acknowledgements_.want(slot, sequence); }
-  // Whether the slot's next record may have a LocalRecord::value. The log and the learners need the ops in one piece.
+  // Whether the slot's next record may have a LocalRecord::value. Whoever keeps the ops needs them in one piece.
   [[nodiscard]] bool takes_value_apart(Slot slot) const {
-    return applier_.writing_log() == nullptr && !copies_.copies(slot) && !backlog_.records(slot);
+    return applier_.writing_log() == nullptr && !copies_.copies(slot) && !backlog_.records(slot) && !stream().is_on();
   }
   void load_slot(Slot slot) const { load_ahead(&slots_[slot]); }  // the cache line that a read needs
   [[nodiscard]] Sequence committed(Slot slot) const { return slots_[slot].committed; }
@@ -166,14 +169,18 @@ class Chains {
   [[nodiscard]] const Mailboxes& mailboxes() const { return applier_.mailboxes(); }
   [[nodiscard]] Backlog& backlog() { return backlog_; }
   [[nodiscard]] const Backlog& backlog() const { return backlog_; }
+  [[nodiscard]] StreamBacklog& stream() { return applier_.stream(); }
+  [[nodiscard]] const StreamBacklog& stream() const { return applier_.stream(); }
   [[nodiscard]] ChainObserver& content() { return observer_; }  // for copies of slots
 
   // Ok while every record could be applied [ops-never-fail].
   [[nodiscard]] const Status& broken() const { return applier_.broken(); }
   // Bytes of uncommitted records, for backpressure [memory-backpressure].
   [[nodiscard]] size_t uncommitted_bytes() const { return applier_.pending_bytes(); }
-  // Bytes of all slots' deduplication tables [run-once], and of the records that are kept for other members.
-  [[nodiscard]] size_t remembered_bytes() const { return senders_.bytes() + copies_.kept_bytes() + backlog_.bytes(); }
+  // Bytes of all slots' deduplication tables [run-once], and of the records that are kept for members and followers.
+  [[nodiscard]] size_t remembered_bytes() const {
+    return senders_.bytes() + copies_.kept_bytes() + backlog_.bytes() + stream().bytes();
+  }
 
   [[nodiscard]] uint64_t records_sent() const { return out_.records(); }                 // those sent again included
   [[nodiscard]] uint64_t records_applied() const { return applier_.records_applied(); }  // of other members

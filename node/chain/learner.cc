@@ -264,6 +264,7 @@ void Learner::complete(Slot slot) {
   outdated_[slot] = false;
   if (state.kept) state.left_in = state.learning->epoch;
   if (ChainLog* const log = applier_.writing_log()) log->arrived(slot);
+  applier_.stream().begin(slot);
 }
 
 void Learner::take_loaded(Slot slot, Epoch epoch, const protocol::SlotSummary& summary,
@@ -304,7 +305,9 @@ protocol::Learned Learner::learned() const {
   learned.bytes = learned_bytes_;
   for_each_slot([&](Slot slot, const SlotState& state) {
     if (!state.learning || !state.learning->copied) return;
-    const bool waits = applier_.log() != nullptr && !applier_.log()->may_join(slot, true);  // [logged-before-joining]
+    const bool waits =
+        (applier_.log() != nullptr && !applier_.log()->may_join(slot, true)) ||      // [logged-before-joining]
+        (state.learning->source != kNoMember && !applier_.stream().may_join(slot));  // [resume-by-cut]
     protocol::append_run(waits ? learned.settling : learned.runs,
                          protocol::LearnedRun{slot, slot, state.learning->epoch});
   });

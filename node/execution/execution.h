@@ -70,16 +70,17 @@ struct RequestContext {
   size_t bytes = 0;              // of the request
   Millis now = 0;
 
-  bool scan_ends = false;  // see engine::ExecContext
-  bool anywhere = false;   // it names no keys, and may run in another slot (ReplyReceiver::undone)
-  bool tracks = false;     // its client caches what it reads (KeyObserver)
-  bool no_touch = false;   // see engine::ExecContext
-  bool monitored = false;  // some client sees what its scripts call (KeyObserver)
-  uint64_t client = 0;     // see Origin
-  uint64_t waiter = 0;     // a blocking command of this client, see KeyWaiters; 0: it does not wait
-  bool looks = false;      // it takes nothing, and its client keeps its turn until it says that it does not wait
-  bool stays = false;      // it is kept when it comes before its client's turn (BlockingCommands)
-  bool may_span = false;   // its sender leads it over several slots when a script needs that (ReplyReceiver::undone)
+  bool scan_ends = false;    // see engine::ExecContext
+  bool anywhere = false;     // it names no keys, and may run in another slot (ReplyReceiver::undone)
+  bool tracks = false;       // its client caches what it reads (KeyObserver)
+  bool no_touch = false;     // see engine::ExecContext
+  bool is_follower = false;  // its client is the follower of a standby [standby-state]
+  bool monitored = false;    // some client sees what its scripts call (KeyObserver)
+  uint64_t client = 0;       // see Origin
+  uint64_t waiter = 0;       // a blocking command of this client, see KeyWaiters; 0: it does not wait
+  bool looks = false;        // it takes nothing, and its client keeps its turn until it says that it does not wait
+  bool stays = false;        // it is kept when it comes before its client's turn (BlockingCommands)
+  bool may_span = false;     // its sender leads it over several slots when a script needs that (ReplyReceiver::undone)
   // The length that its reply may have in any case [reply-room].
   uint32_t room = protocol::kAnyRoom;
   bool expects_long_reply = false;  // its router has reserved that room

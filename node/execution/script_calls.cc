@@ -15,7 +15,9 @@ constexpr size_t kAroundWordBytes = 32;
 
 }  // namespace
 
-void ScriptCalls::begin_calls(protocol::UserRef user, bool notes_reads, bool notes_calls) {
+void ScriptCalls::begin_calls(protocol::UserRef user, bool notes_reads, bool notes_calls,
+                              std::string_view write_refusal) {
+  write_refusal_ = write_refusal;
   user_ = std::move(user);
   refusals_.clear();
   failed_calls_.clear();

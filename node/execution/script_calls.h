@@ -21,11 +21,13 @@ namespace chainring::node {
 class ScriptCalls : public engine::ScriptHost {
  public:
   // The scripts of another request begin, as `user`. What they read and call is noted as far as somebody wants to know.
-  void begin_calls(protocol::UserRef user, bool notes_reads, bool notes_calls);
+  // `write_refusal` has to be static.
+  void begin_calls(protocol::UserRef user, bool notes_reads, bool notes_calls, std::string_view write_refusal);
   // Whether there is anything that was noted. Lifetime of `ran`: that of this object, until it begins again.
   [[nodiscard]] bool ran(protocol::ScriptRan& ran) const;
 
   [[nodiscard]] protocol::UserRef user() const final { return user_; }
+  [[nodiscard]] std::string_view write_refusal() const final { return write_refusal_; }
   void refused(const protocol::Denial& denial) final { refusals_.note(denial); }
   void calls_failed(const engine::FailedCalls& failed) final { failed_calls_.append(failed); }
   void calls(const protocol::CommandSpec& command, std::span<const std::string_view> args, uint8_t db) override;
@@ -37,6 +39,7 @@ class ScriptCalls : public engine::ScriptHost {
   };
 
   protocol::UserRef user_;
+  std::string_view write_refusal_;
   protocol::ScriptRefusals refusals_;
   engine::FailedCalls failed_calls_;
   bool notes_reads_ = false;

@@ -48,6 +48,12 @@ LockNote LockNote::of(std::string_view text) {
   return note;
 }
 
+std::string Decision::text() const {
+  std::string encoded = encode(slots);
+  if (date.cut != protocol::kNoCut) ByteWriter{encoded}(date);
+  return encoded;
+}
+
 std::string draft_name(const protocol::TransactionId& id, uint64_t number) {
   return engine::MoveTrace{kEraOfDrafts, engine::kArrivalDatabase, encode(id) + encode(number)}.name();
 }
@@ -136,9 +142,11 @@ SlotNotes read_notes(const engine::Database& database, Slot slot) {
       LockNote lock = LockNote::of(text);
       notes.locks.push_back({*id, std::move(lock.keys), lock.databases});
     } else {
-      auto slots = decode<std::vector<Slot>>(text);
-      ASSERT(slots.has_value(), "a decision's note has its slots");
-      notes.decisions.push_back({*id, *std::move(slots)});
+      Decision& decision = notes.decisions.emplace_back(*id);
+      ByteReader reader(text);
+      reader(decision.slots);
+      if (!reader.complete()) reader(decision.date);
+      ASSERT(reader.complete(), "a decision's note has its slots");
     }
   });
   return notes;

@@ -11,6 +11,7 @@
 
 #include "engine/database.h"
 #include "node/keys/transaction_locks.h"
+#include "protocol/wire/stream_messages.h"
 
 namespace chainring::node {
 
@@ -29,6 +30,9 @@ struct LockNote {
 struct Decision {
   protocol::TransactionId id;
   std::vector<Slot> slots;
+  protocol::TransactionDate date = {};  // it follows the slots in the note, if there is one
+
+  [[nodiscard]] std::string text() const;
 };
 
 // The name of the transaction's note.

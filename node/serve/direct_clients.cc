@@ -77,7 +77,7 @@ Request DirectClients::request_of(const Asked& asked) {
   request.db = asked.db;
   request.resp = asked.resp;
   request.tracks = asked.tracks;
-  request.no_touch = clients_.connections().no_touch().contains(asked.ticket.client);
+  request.no_touch = clients_.connections().marks().has_no_touch(asked.ticket.client);
   request.monitored = clients_.monitors().active();
   request.to.ticket = asked.ticket;
   request.to.came_at = asked.came_at;

@@ -119,6 +119,17 @@ bool RequestScheduler::is_paused(const Request& request) const {
   return view_.now.mono < view_.paused_until && !request.is_direct() && !request.to.any_member;
 }
 
+// [standby-state]. The sender may not know of the state yet, or the request has waited since before it. Returns whether
+// the request has been answered. REQUIRES: it is a write that has not run before.
+[[gnu::noinline]] bool RequestScheduler::refuse_write(const Request& request) {
+  const std::string_view error = store_.write_refusal(request);
+  if (error.empty()) return false;
+  if (request.waiter != 0) store_.blocking.waiters().leave({request.to.link, request.waiter}, request.slot);
+  const bool is_exec = request.command == nullptr && !request.has(protocol::kRequestSingle);
+  store_.committer.refuse(request, is_exec ? protocol::exec_refusal(error) : std::string(error));
+  return true;
+}
+
 // Whether the command needs a log [log-brakes]. A message does not, nor a script that has declared that it only reads.
 // REQUIRES: its script is not missing.
 bool RequestScheduler::may_change_keys(const protocol::CommandSpec& command,
@@ -175,6 +186,9 @@ std::optional<uint64_t> RequestScheduler::line_up(const Request& request) {
 
 [[gnu::always_inline]] inline std::optional<Wait> RequestScheduler::run_command(Request& request, bool in_turn) {
   const protocol::CommandSpec& command = *request.command;
+  if (request.is_follower != store_.memory.is_standby()) [[unlikely]] {
+    if (command.has(protocol::kWrite) && refuse_write(request)) return std::nullopt;
+  }
   if (is_paused(request) && sessions_.pauses().counts_as_write(command, request.args)) {
     return Wait{HoldReason::pause, view_.shared_revision};
   }
@@ -261,9 +275,11 @@ std::optional<Wait> RequestScheduler::run_transaction(Request& request, bool in_
                             concat("ERR a peer forwarded an invalid transaction: ", parsed.status().message()));
     return std::nullopt;
   }
+  const bool is_refused = !store_.write_refusal(request).empty();
   is_unusual_ |= !parsed->marks.empty();
   for (const protocol::QueuedCommand& queued : parsed->commands) {
     is_unusual_ |= !protocol::is_routine(*queued.spec);
+    if (is_refused && queued.spec->has(protocol::kWrite) && refuse_write(request)) return std::nullopt;
     if (paused && sessions_.pauses().counts_as_write(*queued.spec, queued.args)) {
       return Wait{HoldReason::pause, view_.shared_revision};
     }
@@ -306,6 +322,8 @@ std::string_view RequestScheduler::busy_error(Slot slot, Micros came_at) const {
 std::optional<Wait> RequestScheduler::read_slots(const Request& request, const Wait* over) {
   std::vector<protocol::SlotRange> slots = store_.chains().headed(request.slots);
   if (is_export(request)) {  // it asks which slots are settled [still-export]
+    // With this word, only a head that knows of the state may say so, because no pause keeps them settled.
+    if (equals_ignoring_case(request.args[3], "standby") && !store_.memory.is_standby()) slots.clear();
     std::vector<protocol::SlotRange> settled;
     for (const auto& [first, last] : store_.busy.others_among(std::move(slots))) {
       for (Slot slot = first; slot <= last; ++slot) {
@@ -333,6 +351,7 @@ std::optional<Wait> RequestScheduler::read_slots(const Request& request, const W
 // Covers the slots without locks [key-isolation]; the source asks again for the others. It waits in the line of one
 // slot at a time, so no transaction that it waits for can wait for it.
 std::optional<Wait> RequestScheduler::write_slots(const Request& request, const Wait* over) {
+  if (refuse_write(request)) return std::nullopt;
   if (lacks_log(request.slots)) return wait_for_log();
   std::vector<protocol::SlotRange> free;
   for (const auto& [first, last] : request.slots) {

@@ -77,6 +77,7 @@ class RequestScheduler {
   [[nodiscard]] bool has_run(const Request& request);
   [[nodiscard]] std::optional<Wait> wait_unless_running(const Request& request, session::HoldReason reason);
   [[nodiscard]] std::optional<Wait> wait_for_script(const Request& request, std::string name);
+  [[nodiscard]] bool refuse_write(const Request& request);
   [[nodiscard]] bool is_paused(const Request& request) const;
   [[nodiscard]] bool may_change_keys(const protocol::CommandSpec& command,
                                      std::span<const std::string_view> args) const;

@@ -112,7 +112,10 @@ void RouterRequests::submit(const Sender& sender, const Parsed& parsed, bool is_
   request.epoch = head.epoch;
   request.slot = head.slot;
   request.db = head.database();
-  request.no_touch = head.db >= protocol::kNoTouchInDb;
+  if ((head.db & (protocol::kNoTouchInDb | protocol::kFollowerInDb)) != 0) [[unlikely]] {
+    request.no_touch = (head.db & protocol::kNoTouchInDb) != 0;
+    request.is_follower = (head.db & protocol::kFollowerInDb) != 0;
+  }
   request.resp = protocol::resp_of(head.flags);
   request.sender = sender.incarnation;
   request.number = head.number;

@@ -61,6 +61,7 @@ void Eviction::work(const ring::Table& table, bool may_change, Now now) {
   if (may_change || memory_.is_loading()) memory_.update_compression(gets_keys);
   compression_goes_on_ = false;
   if (may_change && memory_.wants_compression()) compress(now.mono);
+  if (memory_.is_standby()) memory_.set_compression_rests(!compression_goes_on_ && memory_.wants_compression());
   MemberLevels& levels = memory_.member_levels();
   if (!memory_.evicts() && levels.members().empty()) return;
   follow(table);

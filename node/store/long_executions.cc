@@ -3,6 +3,7 @@
 #include "engine/keyspace/key_store.h"
 #include "node/limits/reply_limit.h"
 #include "node/store/reply_estimate.h"
+#include "protocol/standby.h"
 #include "protocol/wire/runs.h"
 
 namespace chainring::node {
@@ -141,7 +142,8 @@ void LongExecutions::begin_script(ResumableExecution& run, const RequestContext&
   const bool anywhere = run.script != nullptr && requested.anywhere && run.key_hashes.empty();
   run.script_keys.begin(around_, requested.slot, std::move(run.key_hashes), anywhere, requested.may_span,
                         memory_.has_room(requested.slot, stored_bytes) ? std::string_view() : memory_.error());
-  run.script_keys.begin_calls(requested.user, requested.tracks, requested.monitored);
+  run.script_keys.begin_calls(requested.user, requested.tracks, requested.monitored,
+                              protocol::write_refusal(memory_.is_standby(), requested.is_follower));
 }
 
 size_t LongExecutions::budget_for_one() const { return std::max(budget_, kElementsLeast); }

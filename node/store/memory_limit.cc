@@ -28,6 +28,8 @@ constexpr uint64_t kAheadParts = 1024, kAheadBytesMax = 256 << 10;
 constexpr uint64_t kBacklogParts = 32;
 // In free memory, it may grow to one part in so many of the data. Beyond that, copying the slots is hardly slower.
 constexpr uint64_t kRoomyBacklogParts = 4;
+// The stream's backlog takes at most one part in so many.
+constexpr uint64_t kStreamParts = 4;
 constexpr size_t kKeptSlotsDroppedPerTurnMax = 1024;
 // A dictionary takes 0.1 MiB, which a small cache has a better use for.
 constexpr uint64_t kCompressedCacheMin = 4 << 20;
@@ -116,7 +118,7 @@ protocol::NodeState MemoryLimit::memory_state() const {
   return {is_full(), chains_.acknowledgements().near_limit()};
 }
 
-// [in-flight-is-no-data]. The backlog gives way to everything else. Intent records may become data, so only a bounded
+// [in-flight-is-no-data]. The backlogs give way to everything else. Intent records may become data, so only a bounded
 // part of them is left out. Remembered replies share that part [replies-forgotten].
 uint64_t MemoryLimit::needed_bytes() const {
   if (!database_) return 0;
@@ -124,7 +126,8 @@ uint64_t MemoryLimit::needed_bytes() const {
   const uint64_t undecided = stored - database_->garbage_bytes() - database_->settled_bytes();
   const uint64_t left_out =
       std::min({undecided + chains_.senders().answer_bytes(), max_ / 2, static_cast<uint64_t>(budget_.transactions)});
-  return stored - left_out + chains_.remembered_bytes() - chains_.backlog().bytes() + listener_bytes_;
+  return stored - left_out + chains_.remembered_bytes() - chains_.backlog().bytes() - chains_.stream().bytes() +
+         listener_bytes_;
 }
 
 uint64_t MemoryLimit::saved_bytes() const { return database_ ? database_->store().reshaper().saved_bytes() : 0; }
@@ -168,7 +171,9 @@ MemoryNeed MemoryLimit::need() const {
   if (max_ == 0 || !evicts() || !database_) return MemoryNeed::none;
   const uint64_t bytes = level();
   if (bytes <= max_) return MemoryNeed::none;
-  if (!database_->has_evictable_keys() || ceiling_.is_stalled()) return MemoryNeed::refuse;
+  if (is_standby_ && bytes - chains_.backlog().bytes() - chains_.stream().bytes() <= max_) return MemoryNeed::none;
+  const bool can_make_room = is_standby_ ? may_compress() && !compression_rests_ : database_->has_evictable_keys();
+  if (!can_make_room || ceiling_.is_stalled()) return MemoryNeed::refuse;
   return ceiling_.is_exceeded_by(bytes) ? MemoryNeed::wait : MemoryNeed::none;
 }
 
@@ -189,7 +194,7 @@ protocol::MemoryLevel MemoryLimit::statement() const {
   said.capacity = capacity();
   said.need = need();
   if (chains_.learner().has_outdated()) return said;  // no current key shall make room for outdated ones
-  if (const uint64_t bytes = level(); max_ != 0 && may_evict_ && bytes > target()) {
+  if (const uint64_t bytes = level(); max_ != 0 && may_evict() && bytes > target()) {
     const uint64_t ahead = std::min(max_ / kAheadParts, kAheadBytesMax);
     // A limit far below the level must not make the rounds tiny.
     said.excess = std::min(bytes - target() + ahead, std::max(max_, bytes / 2) / kRoundParts + 1);
@@ -242,9 +247,20 @@ uint64_t MemoryLimit::allowance_for_copies() const {
 void MemoryLimit::limit_backlog() {
   const uint64_t free = max_ == 0 ? UINT64_MAX : target() - std::min(target(), needed_bytes());
   uint64_t most = max_ == 0 ? Backlog::kUsualBytesMax : max_ / kBacklogParts;
-  if (!(evicts() && database_->has_evictable_keys())) most = std::min(most, free);
+  if (!can_evict()) most = std::min(most, free);
   const uint64_t data = plain_bytes() - chains_.backlog().bytes();
   chains_.backlog().set_bytes_max(std::max(most, std::min(free / 2, data / kRoomyBacklogParts)));
+}
+
+// The same holds for the stream's backlog. A full node keeps a little of it, so that followers get its deletions.
+void MemoryLimit::set_stream_bytes_max(uint64_t bytes) {
+  if (!chains_.stream().is_on()) return;
+  if (max_ != 0) bytes = std::min(bytes, max_ / kStreamParts);
+  if (max_ != 0 && !can_evict()) {
+    const uint64_t free = max_ - std::min(max_, needed_bytes() + chains_.backlog().bytes());
+    bytes = std::min(bytes, std::max(free, max_ / kSlackParts));
+  }
+  chains_.stream().set_bytes_max(bytes);
 }
 
 uint64_t MemoryLimit::entry_bytes(Slot slot) const {

@@ -3,6 +3,8 @@
 // Under `noeviction` writes are refused near the limit. Under an evicting policy the member has a level, which
 // compression and evictions keep at its target (node/store/eviction.h), and requests wait while it is too high.
 // The keys that evict-only keeps have the limits of `noeviction` as well [kept-fits].
+// A standby evicts nothing. It compresses as its policy says, and refuses writes when that is not enough
+// [standby-state].
 //
 // Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. Units: bytes.
 #pragma once
@@ -26,6 +28,8 @@ class MemoryLimit {
   // `max` is maxmemory; 0: no limit. See also engine::Database::set_eviction().
   void set(uint64_t max, const engine::EvictionSettings& settings, const EvictionScope& scope = {});
   void configure_database();  // when it has been created
+  void set_standby(bool is_standby) { is_standby_ = is_standby; }
+  [[nodiscard]] bool is_standby() const { return is_standby_; }
   [[nodiscard]] uint64_t max() const { return max_; }
   [[nodiscard]] uint64_t target() const;  // the level that eviction aims for
   [[nodiscard]] const engine::EvictionSettings& eviction() const { return eviction_; }
@@ -49,6 +53,7 @@ class MemoryLimit {
   void set_listener_bytes(uint64_t bytes) { listener_bytes_ = bytes; }
   // The traces of moved keys exceed their share of the memory by so much, which counts like data [traces-bounded].
   void set_surplus_traces(uint64_t bytes) { surplus_traces_ = bytes; }
+  void set_stream_bytes_max(uint64_t bytes);  // the setting stream-backlog; call it again from time to time
   [[nodiscard]] protocol::StoredBytes stored_bytes() const;
   [[nodiscard]] uint64_t entry_bytes(Slot slot) const;  // of its keys and values. REQUIRES: there is a database.
   // Whether the level is so far above `most` that this slot's outdated copy has to go [whole-copy-fits].
@@ -124,7 +129,7 @@ class MemoryLimit {
 
   // Call it at the start of each turn. Nothing is evicted during CLIENT PAUSE, a save or a load, or without a lease.
   void set_may_evict(bool may_evict);
-  [[nodiscard]] bool may_evict() const { return may_evict_; }
+  [[nodiscard]] bool may_evict() const { return may_evict_ && !is_standby_; }
   // Call it when bookkeeping has raised the level at once. Requests do not wait for the evictions that pay for that.
   void note_jump_of_level() { ceiling_.reset(); }
   // What this member has to state to heads. Its excess is at most what they shall evict in one round.
@@ -133,6 +138,7 @@ class MemoryLimit {
   [[nodiscard]] const MemberLevels& member_levels() const { return member_levels_; }
   // Whether this member is above its target, and may compress values to get below it.
   [[nodiscard]] bool wants_compression() const;
+  void set_compression_rests(bool rests) { compression_rests_ = rests; }  // although it is wanted
   // Tells the database which arriving values to compress [loads-compressed]. With `gets_moved_keys`, compressed keys
   // are moving between slots.
   void update_compression(bool gets_moved_keys = false);
@@ -177,6 +183,9 @@ class MemoryLimit {
   [[nodiscard]] bool is_full() const { return max_ != 0 && used_bytes() > max_ && lasting_bytes() > max_; }
   [[nodiscard]] bool is_short(Slot slot) const { return is_full() || chains_.acknowledgements().pressure_behind(slot); }
   [[nodiscard]] bool fits(Slot slot, uint64_t bytes) const;
+  [[nodiscard]] bool can_evict() const {
+    return evicts() && !is_standby_ && database_ && database_->has_evictable_keys();
+  }
   [[nodiscard]] bool allows_compression() const;
   [[nodiscard]] bool may_compress() const;
   [[nodiscard]] uint64_t allowance_for_copies() const;
@@ -213,6 +222,8 @@ class MemoryLimit {
   bool waits_for_disk_ = false;
   std::function<void()> notify_;
   bool may_evict_ = false;
+  bool is_standby_ = false;
+  bool compression_rests_ = false;
   bool freeing_goes_on_ = false;
   Micros free_at_ = 0;  // at the earliest
   uint64_t needed_after_freeing_ = 0;

@@ -53,28 +53,31 @@ std::vector<uint64_t> PreparedWrites::changed_keys(std::string_view ops) {
   return keys;
 }
 
-Sequence PreparedWrites::change(Slot slot, Millis now, std::string_view ops, protocol::Cut cut) {
+Sequence PreparedWrites::change(Slot slot, Millis now, std::string_view ops, const protocol::TransactionDate& date) {
   engine::KeyStore& keys = database_->store();
   const protocol::Cut present = keys.cut();
-  keys.set_cut(std::min(present, cut));
+  keys.set_cut(std::min(present, date.cut));
   apply_own(slot, ops);
   keys.set_cut(present);
+  const StreamBacklog::Dated dated(chains_.stream(), date);
   return committer_.append(slot, now, ops, changed_keys(ops));
 }
 
-void PreparedWrites::decide(const Decision& decision, Millis now, std::string_view ops,
-                            std::span<const Committer::Answered> answers) {
+void PreparedWrites::decide(Decision decision, Millis now, std::string_view ops,
+                            std::span<const Committer::Answered> answers, bool only_moves) {
+  decision.date = chains_.stream().date_now(only_moves);
   const Slot home = decision.id.home;
   engine::Ops record;
   std::string& all = record.bytes_of(home);
   if (!decision.slots.empty()) {
-    add_note(all, decision_note_name(decision.id), encode(decision.slots));
+    add_note(all, decision_note_name(decision.id), decision.text());
     decided_.push_back(home);
   }
   apply_own(home, all.append(ops));
   engine::for_each_op(ops, [&](const engine::Op& op, std::string_view) {
     if (engine::is_message(op.code)) record.note(engine::Ops::kMessage);
   });
+  const StreamBacklog::Dated dated(chains_.stream(), decision.date);
   committer_.settle_together(answers, chains_.execution_time(home, now), record, changed_keys(all));
 }
 
@@ -115,8 +118,8 @@ void PartRecorder::note(Slot slot, std::vector<uint64_t> keys, std::span<const s
 //
 // The marks differ from `committed` only when this slot or home has gone back in time. The record that removes the
 // first piece marks which way the slot has taken, and the record that ends the lock removes the marks.
-void PartRecorder::end(Slot slot, bool committed, protocol::Cut cut) {
-  cut_ = cut;
+void PartRecorder::end(Slot slot, bool committed, const protocol::TransactionDate& date) {
+  date_ = date;
   if (!locks_.is_recorded(slot, id_)) return rest_on(slot, {});
   const Epoch epoch = chains_.epoch(slot);
   std::vector<std::string> pieces = piece_note_names(*database_, slot, id_);
@@ -149,6 +152,7 @@ void PartRecorder::end(Slot slot, bool committed, protocol::Cut cut) {
 
 // The draft exists before any op is staged, so whoever removes an abandoned draft finds that op too.
 void PartRecorder::extend_draft(Slot slot, std::string_view name, std::string_view ops) {
+  date_.only_moves = true;  // no follower needs it [stream-goes-on]
   const Epoch epoch = chains_.epoch(slot);
   const engine::KeyStore& keys = database_->store();
   std::string piece;
@@ -167,7 +171,7 @@ void PartRecorder::record(Slot slot, Epoch epoch, std::string_view ops, size_t c
       [&] { return (prepared_.is_leased() && !prepared_.waits_for_disk()) || !chains_.heads_under(slot, epoch); });
   if (!chains_.heads_under(slot, epoch)) fiber_.give_up();
   cost += kElementsPerRecord;
-  await(slot, prepared_.change(slot, now_, ops, cut_), cost);
+  await(slot, prepared_.change(slot, now_, ops, date_), cost);
   fiber_.pace(cost);
   wait_for_room(kUncommittedElementsMax);
 }

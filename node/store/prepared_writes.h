@@ -51,11 +51,12 @@ class PreparedWrites {
 
   // `now`: the time of its records. REQUIRES for this and the next two: this member heads the slots.
   [[nodiscard]] PartRecorder recorder(PacedFiber& fiber, const protocol::TransactionId& id, Millis now);
-  // Applies these ops and makes a record of them. The change belongs to the backups whose cut is above `cut`
-  // [backup-decided]. REQUIRES: they fit the present state.
-  Sequence change(Slot slot, Millis now, std::string_view ops, protocol::Cut cut = protocol::kNoCut);
+  // Applies these ops and makes a record of them. The change belongs to the cut of its date, if it has one
+  // [backup-decided, decision-dates]. REQUIRES: they fit the present state.
+  Sequence change(Slot slot, Millis now, std::string_view ops, const protocol::TransactionDate& date = {});
   // Commits an attempt, by one record with the decision, home's own ops and the replies [decision-record, run-once].
-  void decide(const Decision& decision, Millis now, std::string_view ops, std::span<const Committer::Answered> answers);
+  void decide(Decision decision, Millis now, std::string_view ops, std::span<const Committer::Answered> answers,
+              bool only_moves = false);
   // The slots in which that has happened since the last call.
   [[nodiscard]] std::vector<Slot> take_decided() { return std::exchange(decided_, {}); }
   [[nodiscard]] bool any_decided() const { return !decided_.empty(); }
@@ -99,8 +100,7 @@ class PartRecorder {
   void extend_draft(Slot slot, std::string_view name, std::string_view ops);
   // Ends the slot's recorded lock, if it has one. A change in pieces is never left half done: one that was begun is
   // finished, and one that lacks pieces rolls back, whatever `committed` says [begun-is-finished].
-  // `cut` is the cut number of the outcome.
-  void end(Slot slot, bool committed, protocol::Cut cut);
+  void end(Slot slot, bool committed, const protocol::TransactionDate& date);
 
   // wait_for_commits() also waits for the present records of these keys (none: of the slot).
   void rest_on(Slot slot, std::span<const uint64_t> keys);
@@ -125,7 +125,7 @@ class PartRecorder {
   PacedFiber& fiber_;
   const protocol::TransactionId id_;
   const Millis now_;
-  protocol::Cut cut_ = protocol::kNoCut;
+  protocol::TransactionDate date_;
   std::deque<Uncommitted> uncommitted_;
   size_t cost_ = 0;  // of uncommitted_, in elements
 };

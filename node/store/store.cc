@@ -124,6 +124,8 @@ void Store::apply_settings(const Settings& settings, const session::SettingOverr
              {*policy, number(Setting::maxmemory_samples), number(Setting::lfu_log_factor),
               number(Setting::lfu_decay_time), settings.number(Setting::compress_strings) != 0},
              overrides.eviction_scope(settings));
+  memory.set_standby(!settings.text(Setting::standby_of).empty());
+  expiry_stop.set_standby(memory.is_standby());
   chains_.senders().set_maxmemory(memory.max());
   if (usage) usage->curve().fit();
   memory.set_budget(budget);
@@ -329,8 +331,8 @@ bool Store::has_turn(const Execution& execution, const RequestKeys& keys) {
   const std::array here = {protocol::SlotRange{execution.slot, execution.slot}};
   engine::ExecContext context = context_for(execution);
   if (may_take_long(execution, keys)) return executions.start(execution, context, keys.hashes(), false);
-  context.slots = here;  // for FLUSHALL
-  context.may_keep_results = true;
+  context.slots = here;                             // for FLUSHALL
+  context.may_keep_results = !memory.is_standby();  // the follower's next change would not discard such a result
   if (!protocol::runs_script(*execution.command)) context.key_hash = execution.key_hash;
   if (!run_and_reply(execution, keys, context)) committer.settle(execution, context.now, ops_, keys.hashes(), reply_);
 }
@@ -454,7 +456,7 @@ Store::Outcome Store::execute(const protocol::Transaction& transaction, const Re
   }
   const Slot slot = requested.slot;
   engine::ExecContext context = context_for(requested);
-  context.may_keep_results = true;
+  context.may_keep_results = !memory.is_standby();
   std::vector<uint64_t> watched;
   Watches::add_watched_keys(transaction.marks, watched);
   expire_watched(slot, watched, context.now);

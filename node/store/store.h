@@ -21,6 +21,7 @@
 #include "node/store/long_executions.h"
 #include "node/store/read_hints.h"
 #include "protocol/slot_figures.h"
+#include "protocol/standby.h"
 #include "session/client/request_batch.h"
 #include "session/settings/setting_overrides.h"
 
@@ -45,6 +46,10 @@ class Store final : private ChainObserver {
   void apply_settings(const Settings& settings, const session::SettingOverrides& overrides, Log& log);
   // This node's own value of evict-only, whatever the cluster has [kept-agreed].
   [[nodiscard]] const std::string& own_evict_only() const { return own_evict_only_; }
+  // The error for the writes of this request; empty if it may write [standby-state].
+  [[nodiscard]] std::string_view write_refusal(const RequestContext& requested) const {
+    return protocol::write_refusal(memory.is_standby(), requested.is_follower);
+  }
 
   // Loads what the requests of one batch are going to touch, and sets their slots and hashes.
   void look_ahead_at(std::span<session::ParsedRequest> requests) const;

@@ -99,6 +99,9 @@ class Attempt {
   // The key's slot, or protocol::kLockPart. The key is known from now on. Call fetch_keys() before a step on it.
   Slot locate(std::string_view key);
   [[nodiscard]] size_t travelling_piece_bytes() const { return store_.prepared.travelling_piece_bytes(); }
+  // Followers get no drafts, so only a move may use them while there is a stream [stream-goes-on].
+  [[nodiscard]] bool may_draft() const { return only_moves_ || !store_.chains().stream().is_on(); }
+  void note_only_moves() { only_moves_ = true; }
   [[nodiscard]] std::string name_draft() { return draft_name(id_, ++last_ticket_); }
   // Its claims wait for no flush. The attempt then fails at the first step in a database that is being flushed.
   void pass_flushes() { passes_flushes_ = true; }
@@ -218,6 +221,7 @@ class Attempt {
   bool records_ = false;
   bool prepared_ = false;
   bool passes_flushes_ = false;
+  bool only_moves_ = false;
   bool may_wait_ = true;
   std::vector<Slot> recorded_;
   Micros waits_since_ = kNever;

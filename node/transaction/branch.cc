@@ -458,6 +458,7 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   context.now = now_;
   context.no_touch = no_touch_;
   context.expiry_stops_at = expiry_stops_at();
+  context.records_empty_flush = store_.chains().stream().is_on() && !view_.table.placement().has_one_slot();
   context.slots = here;
   context.scratch = &scratch;
   context.scripts = &patterns;

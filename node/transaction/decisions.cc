@@ -52,8 +52,15 @@ void Decisions::send(ConnId link, const protocol::Outcome& outcome) {
   const Destination to{.receiver = this, .link = link, .is_message = true};
   std::string message = encode(outcome);
   const bool is_for_keys = outcome.committed && !outcome.slots.empty() && outcome.slots.front() != protocol::kLockPart;
-  if (const protocol::Cut cut = backups_.cut_of(outcome.id); cut != 0 && is_for_keys)
-    ByteWriter{message}(protocol::CutNumber{cut});
+  if (const protocol::Cut cut = backups_.cut_of(outcome.id); cut != 0 && is_for_keys) {
+    const std::span<const Decision> decisions = store_.prepared.decisions(home);
+    const auto decision = std::ranges::find(decisions, outcome.id, &Decision::id);
+    if (decision != decisions.end() && decision->date.cut != protocol::kNoCut) {
+      ByteWriter{message}(decision->date);  // [decision-dates]
+    } else {
+      ByteWriter{message}(protocol::CutNumber{cut});
+    }
+  }
   store_.committer.send_when(home, store_.chains().rests_on(home, {}), to, message);
 }
 

@@ -298,8 +298,8 @@ void TransactionLeader::conclude(Running& first) {
     }
   }
   if (commits) {
-    store_.prepared.decide({id, attempt.recorded()}, attempt.now(), own != nullptr ? *own : std::string_view(),
-                           answers);
+    store_.prepared.decide({id, attempt.recorded()}, attempt.now(), own != nullptr ? *own : std::string_view(), answers,
+                           first.purpose != Purpose::request);
     participant_.end(id);
     counts_.committed += members.size();
   }

@@ -70,7 +70,8 @@ void TransactionLeader::locate_keys(Attempt& attempt, Running& member) {
   attempt.add_member(member.known, member.request);
   if (member.purpose == Purpose::peek || member.purpose == Purpose::short_peek) return;
   const bool is_alone = member.transaction->commands.size() == 1 && member.transaction->marks.empty();
-  if (is_alone) member.known.spared = spared_databases(member.transaction->commands.front());
+  if (is_alone && !store_.chains().stream().is_on())  // [flush-divides]
+    member.known.spared = spared_databases(member.transaction->commands.front());
   std::vector<size_t> positions;
   for (const protocol::QueuedCommand& command : member.transaction->commands) {
     if (command.db >= engine::kDatabaseCount)
@@ -127,16 +128,20 @@ DeferredReply TransactionLeader::start(Attempt& attempt, Running& member, const 
     const PlannedCommand own{inputs_, attempt, *command.spec, command.args, command.db, requested.resp, false};
     if (member.purpose == Purpose::peek || member.purpose == Purpose::short_peek)
       return known_reply(attempt, read_in_previous_slot(own, member.purpose));
+    attempt.note_only_moves();
     fetch_keys(own, member.purpose);
     return known_reply(attempt, "+OK\r\n");
   }
+  const std::string_view refusal = store_.write_refusal(requested);  // it may have waited for its keys [standby-state]
+  if (!refusal.empty() && command.spec->has(protocol::kWrite))
+    attempt.give_up({Verdict::refused, std::string(refusal)});
   if (!protocol::runs_script(*command.spec)) {
     const bool needs_memory = command.spec->has(protocol::kDenyOom);
     return start_command({inputs_, attempt, *command.spec, command.args, command.db, requested.resp, needs_memory});
   }
   if (member.scripts == nullptr) {
     member.scripts = std::make_unique<SpanningScript>(view_, store_, inputs_, attempt, member.seed);
-    member.scripts->begin_calls(requested.user, requested.tracks, requested.monitored);
+    member.scripts->begin_calls(requested.user, requested.tracks, requested.monitored, refusal);
   }
   member.script = command.spec;
   member.scripts->run(command, requested.resp);

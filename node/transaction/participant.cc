@@ -67,18 +67,20 @@ void Participant::on_outcome(ConnId via, std::string_view payload) {
   std::string_view rest;
   if (!protocol::split_payload(payload, outcome, rest)) return;
   const protocol::Cut cut = decode<protocol::CutNumber>(rest).value_or(protocol::CutNumber{}).number;
+  const auto date = decode<protocol::TransactionDate>(rest).value_or(protocol::TransactionDate{cut});
   end(outcome.id);
   if (outcome.slots.empty() || !carried_out_.insert(outcome.id).second) return;
-  tasks_.start([this, via, outcome, cut](PacedFiber& fiber) { carry_out(fiber, via, outcome, cut); },
+  tasks_.start([this, via, outcome, date](PacedFiber& fiber) { carry_out(fiber, via, outcome, date); },
                [this, id = outcome.id] { carried_out_.erase(id); });
 }
 
-void Participant::carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome, protocol::Cut cut) {
+void Participant::carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome,
+                            const protocol::TransactionDate& date) {
   PartRecorder recorder = store_.prepared.recorder(fiber, outcome.id, view_.key_time());
   protocol::Finished finished{outcome.id, {}};
   for (const Slot slot : outcome.slots) {
     if (slot >= kSlotCount || !view_.serving() || !store_.chains().heads(slot, 0)) continue;
-    recorder.end(slot, outcome.committed, cut);
+    recorder.end(slot, outcome.committed, date);
     finished.slots.push_back(slot);
   }
   if (!outcome.committed || finished.slots.empty()) return;

@@ -61,7 +61,8 @@ class Participant {
 
   void fail(const TransactionId& id, protocol::Vote::Verdict verdict, std::string_view error = {});
   void fail_if(const std::function<bool(const Branch&)>& concerned);
-  void carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome, protocol::Cut cut);
+  void carry_out(PacedFiber& fiber, ConnId via, const protocol::Outcome& outcome,
+                 const protocol::TransactionDate& date);
 
   const NodeView& view_;
   NodeLease& lease_;

@@ -69,7 +69,7 @@ void write_piece(const PlannedCommand& command, const Transfer& value, const eng
     attempt.post(std::move(step));
   };
   const bool is_replicated = value.to.slot != protocol::kLockPart && value.to.db != engine::kGuestDatabase;
-  if (is_first && !piece.next.empty() && is_replicated) draft = attempt.name_draft();
+  if (is_first && !piece.next.empty() && is_replicated && attempt.may_draft()) draft = attempt.name_draft();
   if (is_first || !piece.ops.empty()) post(draft.empty() ? Kind::write : Kind::draft);
   if (piece.next.empty() && !draft.empty()) post(Kind::adopt);
 }

@@ -9,8 +9,8 @@
 
 namespace chainring::protocol {
 
-inline constexpr std::array kBackupCommands = {CommandId::bgsave, CommandId::lastsave, CommandId::replconf,
-                                               CommandId::save, CommandId::sync};
+inline constexpr std::array kBackupCommands = {CommandId::bgsave,   CommandId::lastsave, CommandId::psync,
+                                               CommandId::replconf, CommandId::save,     CommandId::sync};
 inline constexpr std::string_view kAskRouter = "ERR a backup covers the whole cluster, so ask a router for it";
 // The coordinators' refusals of RING EXPIRY, which routers recognize. They are stored with the coordinators' state.
 inline constexpr std::string_view kExpiryIsHeld = "ERR another import holds expiry";

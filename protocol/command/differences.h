@@ -23,7 +23,9 @@ struct Difference {
 // The entry of absent_commands() for a name in lower case, such as "acl|load"; nullptr if there is none.
 [[nodiscard]] const Difference* find_absent(std::string_view name);
 // Whether earlier releases listed the name as absent. They accepted it in the rules of users, so it must stay valid.
-[[nodiscard]] inline bool was_absent(std::string_view name) { return name.starts_with("hotkeys") || name == "waitaof"; }
+[[nodiscard]] inline bool was_absent(std::string_view name) {
+  return name.starts_with("hotkeys") || name == "psync" || name == "waitaof";
+}
 // The error for a request of which find_command() knows nothing, or only the container. To a command of Redis it says
 // what there is instead.
 [[nodiscard]] std::string unknown_command(std::span<const std::string_view> args);

@@ -97,6 +97,7 @@ Verdict judge_other_keys(const Selector& selector, const CommandSpec& command, R
     case CommandId::randomkey:
     case CommandId::cluster_getkeysinslot:
     case CommandId::sync:
+    case CommandId::psync:
     case CommandId::save:
     case CommandId::bgsave:
     case CommandId::ring_export:

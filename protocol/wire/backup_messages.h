@@ -38,8 +38,14 @@ struct BackupRequest {
   uint32_t saved_bytes = 0;  // old values that the node has saved
   uint32_t read_bytes = 0;   // further short keys, together with those
   uint32_t long_bytes = 0;
+  // For `arm`, from kGrowthVersion on.
+  bool is_followed = false;      // a stream continues the snapshot [stream-by-cuts]
+  bool tells_deadlines = false;  // see engine::Snapshot::Start
 
-  void fields(auto& a) { a(attempt, step, cut, map, saved_bytes, read_bytes, long_bytes); }
+  void fields(auto& a) {
+    a(attempt, step, cut, map, saved_bytes, read_bytes, long_bytes);
+    if (a.version() >= kGrowthVersion) a(is_followed, tells_deadlines);
+  }
 };
 
 struct BackupReply {
@@ -56,10 +62,12 @@ struct BackupReply {
   uint64_t hashes_with_deadlines = 0;
   std::string_view records = {};
   std::string_view long_part = {};
+  std::string_view deadline_ops = {};
 
   void fields(auto& a) {
     a(attempt, error, is_complete, slots, is_urgent, requests_us, has_long, is_within_long, keys, hashes_with_deadlines,
       records, long_part);
+    if (a.version() >= kGrowthVersion) a(deadline_ops);
   }
 };
 

@@ -124,6 +124,9 @@ enum class FrameType : uint16_t {
   // Backups: protocol/wire/backup_messages.h.
   backup_request = 89,  // router -> node: BackupRequest
   backup_reply = 90,    // the other way: BackupReply
+  // The stream to followers: protocol/wire/stream_messages.h.
+  stream_request = 97,  // router -> node: StreamRequest
+  stream_reply = 98,    // the other way: StreamReply
 };
 
 // Header: payload length u32, type u16, wire version u16; little-endian.

@@ -108,6 +108,16 @@ struct LogStart {
   std::vector<LogSource> sources = {};  // ascending
   std::vector<KeptCut> kept_cuts = {};
   void fields(auto& a) { a(id, moment, ends_at, is_doubtful, is_older, sources, kept_cuts); }
+
+  // Whether the chosen logs have all acknowledged writes [logs-are-complete].
+  [[nodiscard]] bool is_whole() const {
+    const auto has_all = [](const LogSource& source) { return source.cut == kAllRecords; };
+    return !is_doubtful && !is_older && std::ranges::all_of(sources, has_all);
+  }
+  // Whether the slots of the seal with this epoch may lack some.
+  [[nodiscard]] bool loses_writes_of(Epoch epoch) const {
+    return !is_whole() && std::ranges::contains(sources, epoch, &LogSource::epoch);
+  }
 };
 
 // Returns the state `off` for a member that is not listed.

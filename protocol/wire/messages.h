@@ -22,6 +22,7 @@
 #include "protocol/wire/crash_messages.h"
 #include "protocol/wire/eviction_messages.h"
 #include "protocol/wire/flow_messages.h"
+#include "protocol/wire/follower_messages.h"
 #include "protocol/wire/health_messages.h"
 #include "protocol/wire/load_messages.h"
 #include "protocol/wire/move_messages.h"
@@ -235,10 +236,13 @@ struct Subscribe {
   Overload overload = {};
   bool stops = false;  // its graceful stop has begun, although it may still serve [pair-restarts-once]
   BackupNews backups = {};
+  std::vector<FollowerReport> followers = {};  // of this router
+  std::optional<StandbyReport> standby = {};   // if the follower of this cluster has reported here of late
 
   void fields(auto& a) {
     a(name, incarnation, host, port, version, shared_revision, silent_members, tells_times, times, secrets);
     a(sentinel_port, serves, sent_at, tls, unlinked_members, assignments, overload, stops, backups);
+    if (a.version() >= kGrowthVersion) a(followers, standby);
   }
 };
 
@@ -297,6 +301,9 @@ inline constexpr uint16_t kFirstOfClient = kRequestRing;
 // From kGrowthVersion on, this bit in the `db` of a Request to a node, or of a Step, stands for CLIENT NO-TOUCH
 // [no-touch].
 inline constexpr uint8_t kNoTouchInDb = 0x80;
+// From kGrowthVersion on, this bit in the `db` of a Request or a LockWait says that a standby's follower has sent it
+// [standby-state].
+inline constexpr uint8_t kFollowerInDb = 0x20;
 // From kGrowthVersion on, this bit in the `db` of a Request to a node says that it has an InFlow.
 inline constexpr uint8_t kFlowInDb = 0x40;
 
@@ -331,7 +338,7 @@ struct Request {
   InFlow flow = {};       // only with has_flow()
 
   [[nodiscard]] bool has_flow() const { return (db & kFlowInDb) != 0; }
-  [[nodiscard]] uint8_t database() const { return db & (kFlowInDb - 1); }
+  [[nodiscard]] uint8_t database() const { return db & (kFollowerInDb - 1); }
   [[nodiscard]] Judgement judgement() const { return (flags & kRequestJudged) != 0 ? judged : Judgement(); }
   void fields(auto& a) {
     a(id, slot, db, flags, attempt, epoch, number, answered_below, client, body_bytes);

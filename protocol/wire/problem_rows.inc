@@ -46,6 +46,15 @@ PROBLEM(request_quarantined, warning,
     "A request crashed a process, and [equal requests are refused](#quarantined-requests).")
 PROBLEM(backup_failed, warning,
     "[The last backup has failed](operations/backup.md#when-a-backup-fails). The entry stays until a backup succeeds.")
+PROBLEM(standby_stuck, warning,
+    "This cluster is a standby, and its follower cannot go on by itself. `chainring status` shows the cause.")
+PROBLEM(standby_silent, warning,
+    "This cluster is a standby, and its follower has not reported for 10 s.")
+PROBLEM(standby_behind, warning,
+    "This cluster is a standby, and is more than a minute behind its source.")
+PROBLEM(follower_behind, warning,
+    "A replica or a standby that follows this cluster is more than a minute behind. The entry ends when it "
+    "disconnects.")
 PROBLEM(writes_refused, warning,
     "A node has reached `maxmemory`, so its slots refuse writes that need memory.")
 PROBLEM(log_behind, warning,
@@ -116,6 +125,8 @@ PROBLEM(host_slow, warning,
 PROBLEM(host_flapping, warning,
     "A [host is sick](operations/recovery.md#a-host-is-sick), and keeps losing its lease.")
 
+PROBLEM(standby, info,
+    "The cluster refuses writes and locks, because `standby-of` is set.")
 PROBLEM(keys_without_log, info,
     "The nodes write [no append-only log](operations/persistence.md#the-default), although not all keys may be "
     "evicted. A crash of all nodes loses these keys.")

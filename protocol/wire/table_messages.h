@@ -90,9 +90,13 @@ struct TableMessage {
   std::vector<LogStatus> logs = {};  // of the members that have had an append-only log
   LogStart log_start = {};           // only while slots are sealed
   KeyMove move = {};
+  // The versions at which slots last started from disk, and did so without all acknowledged writes [standby-kept].
+  TableVersion last_start = 0;
+  TableVersion last_setback = 0;
   void fields(auto& a) {
     logged_fields(a);
     a(saves, seals, last_loss, logs, log_start);
+    if (a.version() >= kGrowthVersion) a(last_start, last_setback);
   }
   // As the coordinators' log has a table, in the format of released programs.
   void logged_fields(auto& a) {

@@ -1,10 +1,8 @@
 #include "router/export/attempt.h"
 
 #include <algorithm>
-#include <bitset>
 #include <utility>
 
-#include "protocol/wire/runs.h"
 #include "session/settings/setting_overrides.h"
 
 namespace chainring::router {
@@ -70,18 +68,6 @@ Status ExportAttempt::check_no_loss() const {
   return {};
 }
 
-void ExportAttempt::note_settled(std::span<const protocol::SlotRange> slots) {
-  std::bitset<kSlotCount> settled;
-  for (const auto& [first, last] : slots) {
-    for (Slot slot = first; slot <= last && slot < kSlotCount; ++slot) settled.set(slot);
-  }
-  for (const auto& [first, last] : std::exchange(unsettled_, {})) {
-    for (Slot slot = first; slot <= last; ++slot) {
-      if (!settled[slot]) protocol::append_run(unsettled_, {slot, slot});
-    }
-  }
-}
-
 void ExportAttempt::abandon_cut() {
   if (cut_) std::exchange(cut_, nullptr)->abandon();
 }
@@ -108,8 +94,11 @@ Status ExportAttempt::take_reply(uint32_t leg, std::string_view reply) {
   if (!walk_.take(read, reply))
     return {ErrorCode::unavailable, concat(subject_of(read), " could not be read: ", error_text(reply))};
   // A router that has just started knows the settings by the time that the leader has answered it.
-  if (read.kind == ExportRead::Kind::tokens)
-    walk_.add_config({.settings = services_.clients.overrides().cluster_wide()});
+  if (read.kind == ExportRead::Kind::tokens) {
+    std::map<std::string, std::string> settings = services_.clients.overrides().cluster_wide();
+    settings.erase("standby-of");  // a restore must neither promote nor demote a cluster [standby-state]
+    walk_.add_config({.settings = std::move(settings)});
+  }
   round_.reply_bytes += reply.size();
   --round_.missing;
   return {};

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "router/export/cut_reader.h"
+#include "router/export/unsettled_slots.h"
 #include "router/export/walk.h"
 #include "router/export/write_pause.h"
 
@@ -34,12 +35,10 @@ class ExportAttempt {
 
   [[nodiscard]] WritePause* pause() { return pause_ ? &*pause_ : nullptr; }
   void drop_pause() { pause_.reset(); }
-  // The slots in which writes from before the pause may still be under way, in ascending order.
-  [[nodiscard]] const std::vector<protocol::SlotRange>& unsettled() const { return unsettled_; }
-  void note_settled(std::span<const protocol::SlotRange> slots);
+  [[nodiscard]] UnsettledSlots& unsettled() { return unsettled_; }  // as to the writes from before the pause
 
   [[nodiscard]] CutReader* cut() { return cut_.get(); }  // nullptr unless a cut is being taken or read
-  void begin_cut() { cut_ = std::make_unique<CutReader>(services_); }
+  void begin_cut(const ExportOptions& options) { cut_ = std::make_unique<CutReader>(services_, options); }
   void abandon_cut();  // if there is one
   // Gives the walk the next keys of the cut. REQUIRES: cut(), and the walk has read all.
   enum class Copied : uint8_t { nothing, some, all };
@@ -62,7 +61,7 @@ class ExportAttempt {
   const uint64_t era_;
   const TableVersion map_version_;
   std::optional<WritePause> pause_;
-  std::vector<protocol::SlotRange> unsettled_{{0, kSlotCount - 1}};
+  UnsettledSlots unsettled_;
   std::unique_ptr<CutReader> cut_;
   ExportWalk walk_;
 

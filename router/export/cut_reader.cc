@@ -36,8 +36,9 @@ bool covers_each_slot_once(std::vector<protocol::SlotRange> ranges) {
 
 }  // namespace
 
-CutReader::CutReader(Services& services)
+CutReader::CutReader(Services& services, const ExportOptions& options)
     : services_(services),
+      options_(options),
       attempt_(services.random.next()),
       cut_(services.links.cut() + 1),
       map_(protocol::backup_map(services.table.message())),
@@ -94,6 +95,7 @@ void CutReader::on_reply(const Lane& lane, const protocol::BackupReply& reply, M
 void CutReader::take_keys(Head& head, const protocol::BackupReply& reply) {
   head.has_long = reply.has_long;
   keys_ += reply.keys;
+  deadline_ops_.append(reply.deadline_ops);
   hashes_with_deadlines_ += reply.hashes_with_deadlines;
   if (!reply.records.empty()) records_->push(reply.records, false);
   if (sends_long_ != head.member) return;
@@ -137,6 +139,8 @@ void CutReader::ask(Head& head, Micros now) {
   if (step_ == Step::arm) {
     request.cut = cut_;
     request.map = map_;
+    request.is_followed = options_.is_followed;
+    request.tells_deadlines = options_.tells_deadlines;
   } else if (step_ == Step::read) {
     request.saved_bytes = records_->has_room() ? reply_bytes_max() : 0;
     request.read_bytes = wanted(head, *records_);

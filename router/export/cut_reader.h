@@ -9,17 +9,19 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "protocol/wire/backup_messages.h"
 #include "router/export/spool.h"
+#include "router/export/walk.h"
 #include "router/operation/operation.h"
 
 namespace chainring::router {
 
 class CutReader {
  public:
-  explicit CutReader(Services& services);  // REQUIRES: the table has ranges
+  CutReader(Services& services, const ExportOptions& options);  // REQUIRES: the table has ranges
 
   // It ignores the replies of other attempts.
   void on_reply(const Lane& lane, const protocol::BackupReply& reply, Micros now);
@@ -32,6 +34,9 @@ class CutReader {
   // The next RDB records. Nothing else may stand between them in the file.
   [[nodiscard]] std::optional<std::string> take();
 
+  [[nodiscard]] std::string take_deadline_ops() { return std::exchange(deadline_ops_, {}); }
+
+  [[nodiscard]] protocol::Cut number() const { return cut_; }
   [[nodiscard]] bool has_cut() const { return step_ >= Step::read; }
   [[nodiscard]] bool is_taken() const { return step_ == Step::end && records_->empty() && long_keys_->empty(); }
   [[nodiscard]] uint64_t keys() const { return keys_; }
@@ -63,6 +68,7 @@ class CutReader {
   [[nodiscard]] uint32_t reply_bytes_max() const;
 
   Services& services_;
+  const ExportOptions options_;
   const uint64_t attempt_;
   const protocol::Cut cut_;
   const std::string map_;
@@ -74,6 +80,7 @@ class CutReader {
   MemberId sends_long_ = kNoMember;  // it is within a long key, or was asked for one
   bool pushed_within_long_ = false;
   bool taken_within_long_ = false;
+  std::string deadline_ops_;
   uint64_t keys_ = 0;
   uint64_t hashes_with_deadlines_ = 0;
   Micros work_at_ = 0;

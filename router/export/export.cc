@@ -20,9 +20,17 @@ constexpr Micros kNextAttemptAfter = 50 * kMicrosPerMilli;
 
 }  // namespace
 
+void ExportsState::prepare_spools(session::Clients& clients) {
+  if (!std::exchange(has_had_spools, true)) remove_old_spools(clients);
+}
+
 Export::Export(Services& services, const session::ClientRequest& request, Micros deadline, const ExportOptions& options,
-               ExportsState& state)
-    : Operation(services, request, deadline), command_(request.command->id), options_(options), state_(state) {}
+               ExportsState& state, std::unique_ptr<ExportSink> sink)
+    : Operation(services, request, deadline),
+      command_(request.command->id),
+      options_(options),
+      state_(state),
+      sink_(std::move(sink)) {}
 
 Export::~Export() {
   if (!fiber_ || fiber_->idle()) return;
@@ -50,24 +58,25 @@ std::string Export::refusal() const {
     services_.clients.refusal_log().note(*client, *denial);
     return denial->error(client->login.name());
   }
-  if (command_ != protocol::CommandId::sync && state_.history.running_since)
+  if (command_ != protocol::CommandId::sync && !options_.is_followed && state_.history.running_since)
     return "ERR Background save already in progress";
   if (state_.running < kRunningMax) return {};
   return concat("ERR ", kRunningMax, " exports are already running on this router; try again later");
 }
 
 void Export::start(Micros now) {
-  if (const std::string why = refusal(); !why.empty()) return answer_error(why);
+  if (const std::string why = refusal(); !why.empty())
+    return sink_ ? answer(sink_->close({ErrorCode::unavailable, why.substr(why.find(' ') + 1)})) : answer_error(why);
   session::Clients& clients = services_.clients;
   if (command_ == protocol::CommandId::sync) {
     sink_ = std::make_unique<ClientSink>(clients, ticket_.client, draw_hex_id(services_.random));
-  } else {
+  } else if (!sink_) {
     sink_ = std::make_unique<FileSink>(clients, state_.history);
   }
   if (command_ == protocol::CommandId::bgsave) detach("+Background saving started\r\n");
-  if (state_.running == 0) remove_old_spools(clients);
+  state_.prepare_spools(clients);
   ++state_.running;
-  if (!options_.functions_only) state_.on_begun();
+  if (is_backup()) state_.on_begun();
   started_at_ = now_ = now;
   note_progress();
   clients.env().log.info(
@@ -130,15 +139,10 @@ void Export::settle_slots() {
   const std::string question = ExportRead{ExportRead::Kind::settle, 0}.request();
   while (!attempt_->unsettled().empty()) {
     if (now_ >= deadline_) {
-      fail(concat("slot ", attempt_->unsettled().front().first,
-                  " is not served, or its writes do not end; see RING STATUS"));
+      fail(concat("slot ", attempt_->unsettled().first(), " is not served, or its writes do not end; see RING STATUS"));
     }
     SlotsOfLanes slots_of;
-    for (const auto& [first, last] : attempt_->unsettled()) {
-      for (Slot slot = first; slot <= last; ++slot) {
-        if (Lane* const lane = services_.links.open_lane(slot)) protocol::append_run(slots_of[lane], {slot, slot});
-      }
-    }
+    attempt_->unsettled().add_by_head(services_.links, slots_of);
     for (auto& [lane, slots] : slots_of) {
       if (std::ranges::count(calls(), lane, &SlotsCall::lane) == 0) send_own_call(*lane, 0, std::move(slots), question);
     }
@@ -150,12 +154,13 @@ void Export::settle_slots() {
 
 // An attempt that gets no cut costs little, so only the deadline limits those [backup-begins-again].
 bool Export::take_cut() {
-  attempt_->begin_cut();
+  attempt_->begin_cut(options_);
   while (cut() != nullptr && !cut()->has_cut() && now_ < deadline_) {
     yield(deadline_);  // the work of the cut ends this
     await_sink();
   }
   if (cut() != nullptr && cut()->has_cut()) {
+    sink_->note_cut(cut()->number());
     note_progress();
     return true;
   }
@@ -294,7 +299,9 @@ void Export::keep_up() {
     visit_at_ = now_ + request_timeout() / 4;
     submit_leg(kVisitLeg, 0, Leg::read, ExportRead{ExportRead::Kind::settle, 0}.request(), now_);
   }
-  if (cut() == nullptr || now_ < cut()->next_work()) return;
+  if (cut() == nullptr) return;
+  if (const std::string ops = cut()->take_deadline_ops(); !ops.empty()) check(sink_->append_deadlines(ops));
+  if (now_ < cut()->next_work()) return;
   const Status works = cut()->work(now_);
   if (works.ok()) return;
   obstacle_ = works.message();
@@ -352,7 +359,7 @@ void Export::backup_answered(const Lane& lane, const protocol::BackupReply& repl
 
 void Export::call_answered(SlotsCall& /*call*/, const protocol::SlotsReply& reply, std::string_view body,
                            Micros /*now*/) {
-  if (body.starts_with('+')) attempt_->note_settled(reply.answered);
+  if (body.starts_with('+')) attempt_->unsettled().note_settled(reply.answered);
 }
 
 void Export::leg_ended(uint32_t leg, Ending /*ending*/, std::string_view reply, Micros now) {
@@ -383,8 +390,9 @@ void Export::end() {
   const session::Environment& env = services_.clients.env();
   if (outcome_.ok()) {
     const auto hashes = attempt_->walk().hashes_with_deadlines();
-    const std::string caveat =
-        hashes == 0 ? "" : concat(", including ", hashes, " with hash field TTLs, which Redis will not load");
+    const std::string caveat = hashes == 0 || options_.is_followed
+                                   ? ""
+                                   : concat(", including ", hashes, " with hash field TTLs, which Redis will not load");
     env.log.info(concat("the export to ", sink_->name(), " finished after ",
                         (env.now.mono - started_at_) / kMicrosPerMilli,
                         " ms: ", quantity_text(attempt_->walk().keys(), "key"), caveat));
@@ -393,7 +401,7 @@ void Export::end() {
   }
   if (attempt_) attempt_->abandon_cut();
   --state_.running;
-  if (!options_.functions_only) state_.on_ended(outcome_);
+  if (is_backup()) state_.on_ended(outcome_);
   // The sink goes now: while legs are still out, the next save may make a file of the same name.
   answer(std::exchange(sink_, nullptr)->close(outcome_));
 }

@@ -23,6 +23,9 @@ struct ExportsState {
   // Each export of keys calls both once [backup-failure-shown].
   std::function<void()> on_begun;
   std::function<void(const Status&)> on_ended;
+  bool has_had_spools = false;
+
+  void prepare_spools(session::Clients& clients);  // call it before making one
 };
 
 class Export final : public Operation, private Fiber::Task {
@@ -32,9 +35,9 @@ class Export final : public Operation, private Fiber::Task {
   static constexpr Micros kPatience = protocol::kBackupPatience;
   static constexpr unsigned kCutsMax = 8;  // it fails when it has lost so many [backup-begins-again]
 
-  // REQUIRES: the request is SYNC, SAVE or BGSAVE, in RESP2.
+  // REQUIRES: the request is SYNC, SAVE or BGSAVE, in RESP2. Or it is PSYNC without a client, and comes with its sink.
   Export(Services& services, const session::ClientRequest& request, Micros deadline, const ExportOptions& options,
-         ExportsState& state);
+         ExportsState& state, std::unique_ptr<ExportSink> sink = nullptr);
   ~Export() override;
   Export(const Export&) = delete;
   Export& operator=(const Export&) = delete;
@@ -56,6 +59,7 @@ class Export final : public Operation, private Fiber::Task {
   [[nodiscard]] const session::Client* receiver() const;  // of a SYNC; nullptr if it is gone, and for a file
   [[nodiscard]] std::optional<protocol::Denial> missing_right(const session::Client& client) const;  // for the SYNC
   [[nodiscard]] std::string refusal() const;
+  [[nodiscard]] bool is_backup() const { return !options_.functions_only && !options_.is_followed; }
   [[nodiscard]] bool waits_for_move() const;
   [[nodiscard]] Micros request_timeout() const;
   [[nodiscard]] CutReader* cut() const { return attempt_ ? attempt_->cut() : nullptr; }

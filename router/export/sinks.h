@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "protocol/wire/log_messages.h"
 #include "router/export/spool.h"
 #include "session/clients.h"
 
@@ -19,6 +20,9 @@ class ExportSink {
   [[nodiscard]] virtual Result<bool> ready() = 0;
   virtual void append(std::string bytes) = 0;
   virtual void finish() = 0;
+  // Only a follower needs these two. The cut comes before the first bytes.
+  virtual void note_cut(protocol::Cut /*cut*/) {}
+  [[nodiscard]] virtual Status append_deadlines(std::string_view /*ops*/) { return {}; }
   // Discards what was appended. Returns false if that is too late.
   [[nodiscard]] virtual bool begin_again() = 0;
   // Lets begin_again() succeed for as long as possible. REQUIRES: nothing was appended since the beginning.

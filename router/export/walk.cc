@@ -61,7 +61,7 @@ void ExportWalk::plan_round(size_t reads_max) {
     for (; next_unsettled_ < kSlotCount && due_.size() < reads_max; ++next_unsettled_)
       due_.push_back({ExportRead::Kind::settle, next_unsettled_});
   }
-  if (!due_.empty() || next_db_ == engine::kDatabaseCount) return;
+  if (!due_.empty() || next_db_ == engine::kDatabaseCount || options_.is_followed) return;
   listed_locks_.clear();
   due_.push_back({ExportRead::Kind::count_locks, kLockPlace, next_db_++});
 }

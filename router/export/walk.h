@@ -21,7 +21,9 @@ namespace chainring::router {
 struct ExportOptions {
   bool still = false;  // one moment of all keys and locks [still-export]
   bool functions_only = false;
-  bool retries = false;  // the client of SYNC reconnects when it gets the error code TRYAGAIN
+  bool retries = false;          // the client of SYNC reconnects when it gets the error code TRYAGAIN
+  bool is_followed = false;      // a stream continues the file, which has no locks, because nothing would release them
+  bool tells_deadlines = false;  // see engine::Snapshot::Start
 };
 
 struct ExportRead {

@@ -18,6 +18,7 @@
 #include "base/time.h"
 #include "protocol/reply.h"
 #include "protocol/wire/backup_messages.h"
+#include "protocol/wire/stream_messages.h"
 #include "ring/table.h"
 #include "router/operation/shared_reports.h"
 #include "router/operation/work_share.h"
@@ -90,10 +91,14 @@ class Operation : public session::LegOwner {
     const Activity activity(*this);
     if (!answered_) call_lost(call, now);
   }
-  // A node has answered the request of some backup.
+  // A node has answered the request of some backup, or of some follower's feed.
   void answer_backup(const Lane& lane, const protocol::BackupReply& reply, Micros now) {
     const Activity activity(*this);
     if (!answered_) backup_answered(lane, reply, now);
+  }
+  void answer_stream(const Lane& lane, const protocol::StreamReply& reply, Micros now) {
+    const Activity activity(*this);
+    if (!answered_) stream_answered(lane, reply, now);
   }
   // The table has changed or a lane has opened.
   void retry(Micros now) {
@@ -142,6 +147,7 @@ class Operation : public session::LegOwner {
   virtual void call_answered(SlotsCall&, const protocol::SlotsReply&, std::string_view, Micros) {}
   virtual void call_lost(SlotsCall&, Micros) {}
   virtual void backup_answered(const Lane&, const protocol::BackupReply&, Micros) {}
+  virtual void stream_answered(const Lane&, const protocol::StreamReply&, Micros) {}
   virtual void try_again(Micros) {}    // after a change of the table or the links
   virtual void time_passed(Micros) {}  // next_attempt() has come
   [[nodiscard]] virtual Micros next_attempt() const { return kNever; }
@@ -214,6 +220,7 @@ class Operations {
 
   Operations(Services services, const Now& now) : services_(services), now_(now) {}
 
+  [[nodiscard]] Services& services() { return services_; }
   // Constructs an operation, which has not begun yet.
   template <class Kind, class... Args>
   [[nodiscard]] std::unique_ptr<Kind> make(Args&&... args) {

@@ -93,6 +93,10 @@ void LeaderLink::subscribe(Micros now) {
   message.sent_at = now;
   message.overload = overload_;
   message.backups = backups_;
+  if (followers_) message.followers = followers_();
+  if (standby_) standby_->age_ms = (now - standby_at_) / kMicrosPerMilli;
+  if (standby_ && standby_->age_ms > protocol::StandbyReport::kSilentAfterMs) standby_.reset();
+  message.standby = standby_;
   message.version = table_.version();
   message.secrets = secret_marks_.of(settings_);
   message.tls = links_.transport().tls_state();

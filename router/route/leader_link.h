@@ -30,6 +30,14 @@ class LeaderLink {
   // Each heartbeat carries the assignments that this function returns.
   using Proposals = std::function<std::vector<protocol::Assignment>()>;
   void set_proposals(Proposals proposals) { proposals_ = std::move(proposals); }
+  // The same for the followers of this router.
+  using FollowerReports = std::function<std::vector<protocol::FollowerReport>()>;
+  void set_followers(FollowerReports followers) { followers_ = std::move(followers); }
+  // The follower of this standby has said so. The next heartbeats repeat it.
+  void note_standby(protocol::StandbyReport report, Micros now) {
+    standby_ = std::move(report);
+    standby_at_ = now;
+  }
   void note_stop() { stops_ = true; }  // for the next heartbeats
   // Tells the leader at once that no more clients should be sent to this router.
   void begin_draining(Micros now) {
@@ -51,6 +59,7 @@ class LeaderLink {
   void confirm_shared(const protocol::Shared& shared, Micros now) {
     if (std::exchange(shared_, shared.kept()).revision != shared.revision) subscribe_at_ = now;
   }
+  [[nodiscard]] const protocol::KeptSettings& shared() const { return shared_; }
   // Tells a leader that waits for a recovery what this router knows [shared-recovered].
   void send_statement(const protocol::UserList& users);
   // The router has this revision of the users, and asks from now on whether it is the newest. 0: there are no users.
@@ -74,6 +83,9 @@ class LeaderLink {
   const Settings& settings_;
   Log& log_;
   Proposals proposals_;
+  FollowerReports followers_;
+  std::optional<protocol::StandbyReport> standby_;
+  Micros standby_at_ = 0;
   RouterReadiness readiness_;
   Incarnation incarnation_ = 0;
   uint16_t port_ = 0;

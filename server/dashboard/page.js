@@ -50,7 +50,7 @@ function drawHealth(level, verdict, problems) {
 
 // The leader's PROBLEM lines, then what the cluster lives with, and last the warnings and suggestions.
 function findProblems(down) {
-  const {copies, stop, pause_ms, process, reshard, routers} = status;
+  const {copies, stop, pause_ms, process, reshard, routers, standby} = status;
   const living = [...nodes.values()].filter(isAlive);
   const idle = living.filter(member => member.state === 'joining' && !member.placed);
   const placed = living.length - idle.length;
@@ -82,6 +82,9 @@ function findProblems(down) {
       {what: `Clients are paused for ${duration(pause_ms)} more`, next: 'CLIENT UNPAUSE at a router ends that'},
     status.expiry_held &&
       {what: 'No key expires, because an import holds expiry', next: 'keys expire again when its process ends'},
+    ...(status.followers ?? []).map(({address, router, cut, lag_ms}) => ({what: [`The follower ${address} of router `,
+      named(router), cut === 0 ? ' is loading its snapshot' : ` is ${duration(lag_ms)} behind`]})),
+    standby?.lag_ms >= 0 && {what: `The standby is ${standby.state}, and ${duration(standby.lag_ms)} behind its source`},
     process.trouble && {what: [`At ${process.role} `, named(process.name), ': ', process.trouble]},
     ...status.warnings.map(({what, next}) => ({what: `Warning: ${what}`, next})),
     ...status.suggestions.map(({what, next}) => ({what: `Suggestion: ${what}`, next})),
@@ -107,6 +110,7 @@ function findVerdict(down) {
   if (status.problems.length > 0 || status.process.trouble || status.routers.some(isSilent)) {
     return ['warn', 'All keys are served, but something needs attention'];
   }
+  if (status.standby) return ['good', 'This is a standby: all keys can be read, and writes are refused'];
   const sharding = status.sharding === false ? ' and without sharding' : '';
   return ['good', `All keys are served, with ${plural(status.copies, 'copy', 'copies')}${sharding}`];
 }

@@ -26,7 +26,6 @@ class Connections;
 class Quarantine;
 
 using ClientId = uint64_t;  // CLIENT ID: grows with every connection
-using NoTouchClients = std::set<ClientId>;
 
 // The position of one reply in its client's order.
 struct Ticket {

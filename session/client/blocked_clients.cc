@@ -231,7 +231,16 @@ std::vector<ClientId> BlockedClients::oldest_first() const {
 void BlockedClients::fail_waits(bool (*is_meant)(const Blocked&)) {
   for (const ClientId id : oldest_first()) {
     Blocked& blocked = clients_.at(id);
-    if (is_meant(blocked) && !std::exchange(blocked.fails, true)) failing_.push_back(id);
+    if (is_meant(blocked) && std::exchange(blocked.failure, protocol::errors::kClusterDown).empty())
+      failing_.push_back(id);
+  }
+}
+
+void BlockedClients::fail_writers(const std::function<std::string_view(ClientId)>& refusal) {
+  for (const ClientId id : oldest_first()) {
+    Blocked& blocked = clients_.at(id);
+    const std::string_view error = blocked.command->has(protocol::kWrite) ? refusal(id) : std::string_view();
+    if (!error.empty() && std::exchange(blocked.failure, error).empty()) failing_.push_back(id);
   }
 }
 
@@ -262,9 +271,9 @@ void BlockedClients::end_waits() {
   size_t cost = 0;
   for (; !failing_.empty() && cost < TurnLine::kBudgetBytes; failing_.pop_front()) {
     const auto at = clients_.find(failing_.front());
-    if (at == clients_.end() || !at->second.fails) continue;  // that command has been answered meanwhile
+    if (at == clients_.end() || at->second.failure.empty()) continue;  // that command has been answered meanwhile
     cost += cost_of(at->second);
-    unblock(failing_.front(), protocol::errors::kClusterDown);
+    unblock(failing_.front(), at->second.failure);
   }
   while (!timers_.empty() && timers_.begin()->first <= env_.now.mono && cost < TurnLine::kBudgetBytes) {
     const ClientId client = timers_.begin()->second;

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <set>
 #include <unordered_map>
 #include <vector>
@@ -44,6 +45,8 @@ class BlockedClients {
   void fail_waits_for_keys();
   void fail_waits_for_locks();
   void try_all_again();
+  // Ends the waits of commands that write, if `refusal` has an error for their client. That text has to be static.
+  void fail_writers(const std::function<std::string_view(ClientId)>& refusal);
   // The arguments of the command in which the client waits; empty if it does not wait. Lifetime: that of the wait.
   [[nodiscard]] std::vector<std::string_view> request_of(ClientId client) const;
   void watch_for_end(Client& client);
@@ -68,10 +71,10 @@ class BlockedClients {
     Micros poll_after = 0;  // 0: it does not poll
     Micros timer = kNever;  // its entry in timers_
     bool under_way = false;
-    bool is_due = false;  // it is in trying_ or large_
-    bool fails = false;   // it is in failing_
-    bool woken = false;   // since the last try was sent
-    std::string answer;   // of unblock(), unless what is under way finds something
+    bool is_due = false;       // it is in trying_ or large_
+    std::string_view failure;  // its error, while it is in failing_
+    bool woken = false;        // since the last try was sent
+    std::string answer;        // of unblock(), unless what is under way finds something
 
     [[nodiscard]] bool is_large() const { return call.keys > kFewKeysMax; }
     [[nodiscard]] bool waits_for_lock() const { return command->id == protocol::CommandId::lock_acquire; }
@@ -98,7 +101,7 @@ class BlockedClients {
   Connections& connections_;
   std::unordered_map<ClientId, Blocked> clients_;
   std::set<std::pair<Micros, ClientId>> timers_;
-  std::deque<ClientId> failing_;   // they get the error of an outage
+  std::deque<ClientId> failing_;   // they get the error of an outage, or that of a standby
   std::deque<ClientId> trying_;    // their commands are sent again at the end of the turn
   std::deque<ClientId> large_;     // the same for large commands, and for their first tries
   size_t keys_in_flight_ = 0;      // of large commands

@@ -37,7 +37,7 @@ void Connections::erase(Client& client) {
   set_listens(client, false);
   set_expected_reply(client, 0);
   paused_ -= client.holds.has(HoldReason::pause) ? 1 : 0;
-  no_touch_.erase(client.id);
+  marks_.note_departure(client.id, env_.now.mono);
   state_bytes_ -= client.memory.state_bytes;
   by_id_.erase(client.id);
   by_conn_.erase(by_conn_.find(client.conn));

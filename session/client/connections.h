@@ -10,6 +10,7 @@
 
 #include "protocol/split_reply.h"
 #include "session/client/client.h"
+#include "session/client/client_marks.h"
 #include "session/client/latency_events.h"
 #include "session/client/message_backlog.h"
 #include "session/client/message_store.h"
@@ -64,8 +65,8 @@ class Connections {
   [[nodiscard]] bool must_log_in(const Client& client) const {
     return !client.login.authenticated && env_.password_needed();
   }
-  // The clients that have CLIENT NO-TOUCH. It changes only while they have no request in flight [no-touch].
-  [[nodiscard]] NoTouchClients& no_touch() { return no_touch_; }
+  // CLIENT NO-TOUCH changes only while its client has no request in flight [no-touch].
+  [[nodiscard]] ClientMarks& marks() { return marks_; }
 
   // ---- Requests
   // The command for which positions are opened now; count_ for none.
@@ -233,7 +234,7 @@ class Connections {
   WatchCounts watch_counts_;  // outlives the clients
   boost::unordered_flat_map<ConnId, std::unique_ptr<Client>> by_conn_;
   boost::unordered_flat_map<ClientId, Client*> by_id_;
-  NoTouchClients no_touch_;
+  ClientMarks marks_;
   mutable Client* current_ = nullptr;  // that was looked up or served last
   protocol::CommandId running_ = protocol::CommandId::count_;
   ClientId last_id_;

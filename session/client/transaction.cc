@@ -73,6 +73,7 @@ void Transaction::queue(const protocol::CommandSpec& command, std::span<const st
   if (place) add_place(*place, spans);
   writes_ = writes_ || protocol::may_write(command);
   publishes_ = publishes_ || protocol::publishes(command);
+  if (spans && protocol::covers_keyspace(command)) covers_keyspace_ = true;
   has_unusual_command_ = has_unusual_command_ || !protocol::is_routine(command);
   runs_scripts_ = runs_scripts_ || protocol::runs_script(command);
 }

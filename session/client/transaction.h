@@ -71,6 +71,7 @@ class Transaction {
   [[nodiscard]] size_t parsed_bytes() const { return parsed_bytes_; }  // [parsed-size-counts]
   [[nodiscard]] bool writes() const { return writes_; }
   [[nodiscard]] bool publishes() const { return publishes_; }
+  [[nodiscard]] bool covers_keyspace() const { return covers_keyspace_; }  // one of its commands does
   // Whether `fits` is true for a queued command. It parses the queue again. REQUIRES: take_payload() was not called.
   using Fits = std::function<bool(const protocol::CommandSpec& command, std::span<const std::string_view> args)>;
   [[nodiscard]] bool any_command(const Fits& fits) const;
@@ -121,6 +122,7 @@ class Transaction {
   bool failed_ = false;
   bool writes_ = false;
   bool publishes_ = false;
+  bool covers_keyspace_ = false;
   bool watch_lost_ = false;
   bool spans_ = false;
   std::optional<Place> place_;

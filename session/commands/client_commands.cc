@@ -65,7 +65,7 @@ std::string flags_of(Clients& clients, const Client& client) {
   if (uses_unixsocket(clients, client)) flags.push_back('U');
   if (client.options.readonly) flags.push_back('r');
   if (client.options.no_evict) flags.push_back('e');
-  if (clients.connections().no_touch().contains(client.id)) flags.push_back('T');
+  if (clients.connections().marks().has_no_touch(client.id)) flags.push_back('T');
   return flags.empty() ? "N" : flags;
 }
 
@@ -270,9 +270,7 @@ void no_evict(CommandContext& call) {
 void no_touch(CommandContext& call) {
   const auto on = parse_switch(call.args[2], "on", "off");
   if (!on) return call.reply.error(kSyntax);
-  NoTouchClients& clients = call.clients.connections().no_touch();
-  clients.erase(call.client.id);
-  if (*on) clients.insert(call.client.id);
+  call.clients.connections().marks().set(call.client.id, protocol::kNoTouchInDb, *on);
   call.reply.ok();
 }
 

@@ -165,7 +165,7 @@ void reset(CommandContext& call) {
   call.clients.connections().count_state(client, client.options.name.size(), 0);
   client.options.set_name({});
   client.options = {};
-  call.clients.connections().no_touch().erase(client.id);
+  call.clients.connections().marks().clear(client.id);
   client.transaction = {};
   call.clients.monitors().remove(client.id);
   call.clients.tracking().stop(client);

@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "protocol/command/backup.h"
 #include "session/commands/commands.h"
+#include "session/diagnostics/flush_log.h"
 #include "session/quarantine/quarantine.h"
 
 namespace chainring::session {
@@ -191,6 +192,7 @@ void Transactions::run_queued(Client& client, uint64_t position) {
   client.memory.exceeds_budget = false;
   const bool tracks = tracking_.tracks(client.id);
   const protocol::LazyTransaction lazy(payload, client.options.db);
+  if (transaction.covers_keyspace()) log_flushes(env_, client, lazy);
   const ClientTransaction request{{client.id, position},
                                   *transaction.place(),
                                   transaction.writes(),

@@ -55,7 +55,7 @@ Outstanding& Dispatcher::keep(const Submission& submission) {
   Outstanding& request = pool_.add(submission.deadline);
   request.place = submission.place;
   request.db = submission.db;
-  request.no_touch = has_no_touch(submission.to.ticket.client);
+  request.marks = marks_ == nullptr ? uint8_t{0} : marks_->of(submission.to.ticket.client);
   request.flags = submission.flags | more_flags_;
   request.may_have_run = false;
   request.misplaced = false;
@@ -209,7 +209,8 @@ void Dispatcher::send(SlotGate& gate, Outstanding& request, Lane& lane, Stage st
     header.db |= protocol::kFlowInDb;
     header.flow = flow_of(gate, request, lane);
   }
-  if (request.no_touch && is_slot(place) && lane.version() >= kGrowthVersion) header.db |= protocol::kNoTouchInDb;
+  if (request.marks != 0 && lane.version() >= kGrowthVersion) [[unlikely]]
+    header.db |= is_slot(place) ? request.marks : request.marks & protocol::kFollowerInDb;
   const std::span<Lane* const> chain = lanes_.chain(place);
   if (is_write) {
     // A head that seems to be alone may know of a tail by now, to which this router has closed the link.

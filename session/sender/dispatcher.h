@@ -25,6 +25,7 @@
 #include "base/time.h"
 #include "protocol/wire/joint_read.h"
 #include "protocol/wire/messages.h"
+#include "session/client/client_marks.h"
 #include "session/client/reply_room.h"
 #include "session/quarantine/quarantine.h"
 #include "session/sender/flow.h"
@@ -125,12 +126,10 @@ class Dispatcher {
   // Call it when the wire version of the cluster may have changed.
   void follow_version(Micros now);
   [[nodiscard]] bool states_room() const { return knows_flows_; }
-  // These clients have CLIENT NO-TOUCH. Their reads bypass no flow, because only a Request can say that [no-touch].
-  // The set is not owned, and outlives the dispatcher.
-  void follow_no_touch(const NoTouchClients& clients) { no_touch_ = &clients; }
-  [[nodiscard]] bool has_no_touch(ClientId client) const {
-    return no_touch_ != nullptr && !no_touch_->empty() && no_touch_->contains(client);
-  }
+  // The requests of these clients carry their marks. They are not owned, and outlive the dispatcher.
+  void follow_marks(const ClientMarks& marks) { marks_ = &marks; }
+  // The reads of such a client bypass no flow, because only a Request can say that [no-touch].
+  [[nodiscard]] bool has_no_touch(ClientId client) const { return marks_ != nullptr && marks_->has_no_touch(client); }
 
   // These two load what a batch is going to touch, so that the waits for memory overlap. The first is for requests to
   // these places. The second is for the reply with this id, and for those that are likely to follow it.
@@ -318,7 +317,7 @@ class Dispatcher {
   Receiver& receiver_;
   const Quarantine& quarantine_;
   Random& random_;
-  const NoTouchClients* no_touch_ = nullptr;
+  const ClientMarks* marks_ = nullptr;
   const Judge* judge_ = nullptr;  // nullptr while the cluster has no users
   uint64_t revoked_at_ = 0;       // as of the last follow_users()
   size_t read_locality_ = 0;

@@ -3,6 +3,7 @@
 #include "protocol/command/lock_call.h"
 #include "protocol/wire/lock_messages.h"
 
+#include "session/client/connections.h"
 #include "session/users/judge.h"
 
 namespace chainring::session {
@@ -17,9 +18,11 @@ void LockWaits::add(const ClientRequest& request) {
   const Result<protocol::LockCall> call = protocol::parse_lock_call(*request.command, request.args);
   ASSERT(call.ok(), "the session lets only well-formed commands wait");
   if (request.written != nullptr) request.written->add(kLockPlace);
+  const auto db = static_cast<uint8_t>(
+      request.db | (clients_.connections().marks().of(request.ticket.client) & protocol::kFollowerInDb));
   const uint64_t id = ++last_id_;
   const auto at = waits_.emplace_hint(
-      waits_.end(), id, Wait{request.ticket, request.db, request.resp, std::string(request.bytes), request.came_at});
+      waits_.end(), id, Wait{request.ticket, db, request.resp, std::string(request.bytes), request.came_at});
   set_give_up(at, request.came_at + call->wait * kMicrosPerMilli + request_timeout());
   by_client_[request.ticket.client] = id;
   unsent_.insert(id);

@@ -95,7 +95,7 @@ struct Outstanding : InFlight {
   Flow* flow = nullptr;  // while that is parked
   Place place = 0;
   uint8_t db = 0;
-  bool no_touch = false;
+  uint8_t marks = 0;   // see ClientMarks
   uint16_t flags = 0;  // of protocol::RequestFlag
   Stage stage = Stage::in_hand;
   Rank rank = Rank::none;

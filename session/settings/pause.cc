@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "engine/script/first_line.h"
+#include "protocol/standby.h"
 #include "session/client/connections.h"
 
 namespace chainring::session {
@@ -37,6 +38,7 @@ Result<PauseRequest> parse_pause(std::span<const std::string_view> args) {
 
 void Pauses::apply(const protocol::Shared& shared) {
   readers_ = shared.readers;
+  has_heard_leader_ = true;
   holds_expiry_ = shared.expiry_stops_at != INT64_MAX;
   const uint64_t revision = shared.revision - shared.scripts.revision;
   const bool missed = revision > std::exchange(revision_, revision) + 1;
@@ -44,6 +46,26 @@ void Pauses::apply(const protocol::Shared& shared) {
   const Micros until = shared.pause_ms == 0 ? 0 : env_.now.mono + shared.pause_ms * kMicrosPerMilli;
   const bool was_paused = std::exchange(shared_, {until, shared.pauses_all}).until != 0;
   if (was_paused) resume_postponed();
+}
+
+void Pauses::follow_standby() {
+  is_standby_ = !env_.settings.text(Setting::standby_of).empty();
+  restrictions_ &= ~kSomeWrites;
+  if (is_standby_ || connections_.marks().any_follower()) restrictions_ |= kSomeWrites;
+}
+
+std::string_view Pauses::write_refusal(ClientId client) const {
+  if (!has_heard_leader_) return {};
+  return protocol::write_refusal(is_standby_, connections_.marks().is_follower(client));
+}
+
+std::string_view Pauses::refusal(const Client& client, const CommandSpec& command) const {
+  const auto writes = [](const CommandSpec& one, std::span<const std::string_view> /*args*/) {
+    return one.has(protocol::kWrite);
+  };
+  if (command.id != CommandId::exec && !writes(command, {})) return {};
+  const std::string_view error = write_refusal(client.id);
+  return error.empty() || command.id != CommandId::exec || client.transaction.any_command(writes) ? error : "";
 }
 
 void Pauses::pause(const PauseRequest& asked) {
@@ -58,7 +80,7 @@ void Pauses::unpause() {
 }
 
 void Pauses::unpause_leaving() {
-  if ((std::exchange(stopping_, stopping_ & kPops) & kLeavingWrites) != 0) resume_postponed();
+  if ((std::exchange(restrictions_, restrictions_ & ~kLeavingWrites) & kLeavingWrites) != 0) resume_postponed();
 }
 
 // Those that still have to wait are postponed again.
@@ -67,6 +89,10 @@ void Pauses::resume_postponed() {
 }
 
 void Pauses::tick() {
+  if ((restrictions_ & kSomeWrites) != 0) {
+    connections_.marks().forget_departed(env_.now.mono);
+    follow_standby();
+  }
   bool ended = false;
   for (Pause* const pause : {&own_, &shared_}) {
     if (pause->until == 0 || env_.now.mono < pause->until) continue;
@@ -84,10 +110,10 @@ Micros Pauses::next_tick() const {
 bool Pauses::holds_during_pause(const Client& client, const CommandSpec& command,
                                 std::span<const std::string_view> args) const {
   const bool writes = command.id == CommandId::exec ? client.transaction.writes() : protocol::may_write(command);
-  if ((stopping_ & kLeavingWrites) != 0 && client.state.leaving && writes) return true;
+  if ((restrictions_ & kLeavingWrites) != 0 && client.state.leaving && writes) return true;
   // A pipeline that has begun runs to its end, because a library would send all of it again.
   const bool is_midway = client.replies.pending() > 0 || client.transaction.open();
-  if ((stopping_ & kPops) != 0 && is_blocking_pop(command) && !is_midway) return true;
+  if ((restrictions_ & kPops) != 0 && is_blocking_pop(command) && !is_midway) return true;
   const bool own = env_.now.mono < own_.until;
   const bool shared = env_.now.mono < shared_.until;
   if (!own && !shared) return false;

@@ -4,7 +4,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade long_elements cache memory
              locks stored_replies protected kept_keys compressed script_users workers expiry_hold restart moving_keys
              other_cluster recover_from_logs recover_users user_commands presence probes scaling info top advice
-             cache_backup messages laggards unsharded default_log)
+             cache_backup messages laggards unsharded default_log replica standby_state)
   add_test(NAME "cluster: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 15
     ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;PYTHONDONTWRITEBYTECODE=1")
@@ -84,13 +84,13 @@ endforeach()
 foreach(name coordinators secrets moves recover upgrade long_elements memory protected script_users expiry_hold
              recover_from_logs recover_users user_commands presence probes scaling connecting transfer_rights
              kept_keys compressed stored_replies other_cluster environment container crash assertions advice moving_keys
-             cache_backup own_disk default_log host_network)
+             cache_backup own_disk default_log host_network replica standby_state)
   chainring_test_needs("cluster: ${name}" EXTENDED)
 endforeach()
 foreach(name locks workers reshard advice moving_keys unsharded
              up coordinators secrets recover routers upgrade script_users expiry_hold restart recover_from_logs
              recover_users user_commands presence probes scaling connecting transfer_rights environment container
-             other_cluster tls assertions host router_inside own_disk default_log host_network)
+             other_cluster tls assertions host router_inside own_disk default_log host_network standby_state)
   chainring_test_needs("cluster: ${name}" WAITS)
 endforeach()
 
@@ -108,3 +108,13 @@ chainring_main_cases("cluster: router_inside" 5 router_inside_test.Reads)
 chainring_main_cases("cluster: top" 5
   top_test.Top.test_it_shows_keys_prefixes_commands_and_locks_only_to_who_may_read_all_keys)
 chainring_main_cases("cluster: workers" 5 workers_test.UnderUp)
+
+foreach(name standby followed_export)
+  add_test(NAME "cluster: ${name}" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
+  chainring_test_needs("cluster: ${name}" WAITS PACKAGES python3-cryptography)
+  set_tests_properties("cluster: ${name}" PROPERTIES TIMEOUT 900 COST 60
+    ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>")
+endforeach()
+chainring_test_needs("cluster: followed_export" EXTENDED)
+chainring_main_cases("cluster: standby" 10
+  standby_test.Switch.test_a_planned_switch_loses_nothing_and_the_old_site_follows)

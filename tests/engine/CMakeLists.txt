@@ -1,4 +1,4 @@
-chainring_test(engine_test LINK chainring_engine
+chainring_test(engine_test LINK chainring_engine EXCEPT translation
   SLOW "PieceCutter: short pieces give*" "a long command gives way*" "a list equals a deque*"
        "No command of the engine touches*" "*are applied or refused*" "Every command of the engine survives*")
 
@@ -6,6 +6,9 @@ chainring_test(engine_test LINK chainring_engine
 add_library(engine_session STATIC)
 chainring_compile_together(engine_session warm SOURCES session.cc)
 target_link_libraries(engine_session PUBLIC chainring_engine)
+
+chainring_test(translation_test LINK engine_session chainring_engine
+  SOURCES translation/deadline_ops_test.cc translation/op_commands_test.cc)
 
 if(CHAINRING_FUZZ)
   add_executable(ops_fuzz ops_fuzz.cc)

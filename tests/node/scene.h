@@ -242,7 +242,8 @@ class Scene {
         for (std::string_view items = frame.payload; !items.empty(); add(to_write, body)) {
           REQUIRE(protocol::take_item(items, to_write, body));
         }
-      } else if (frame.type != protocol::FrameType::busy && frame.type != protocol::FrameType::receipt_wanted) {
+      } else if (frame.type != protocol::FrameType::busy && frame.type != protocol::FrameType::receipt_wanted &&
+                 frame.type != protocol::FrameType::script_ran) {
         REQUIRE(frame.type == protocol::FrameType::reply);
         REQUIRE(protocol::split_payload(frame.payload, reply, body));
         add(reply, body);

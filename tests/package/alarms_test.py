@@ -235,6 +235,23 @@ CASES += [
 ]
 
 
+def standby(state, lag):
+    return healthy() | {f'chainring_coordinator_standby{{instance="c1",state="{state}"}}': f"1{ALWAYS}",
+                        'chainring_coordinator_standby_lag_seconds{instance="c1"}': f"{lag}{ALWAYS}"}
+
+
+FOLLOWER = 'chainring_coordinator_follower_lag_seconds{instance="c1",router="r1",address="b1:7379",kind="chainring"}'
+CASES += [
+    ("a standby follows", standby("following", 2), []),
+    ("a standby is behind", standby("following", 61), ["ChainringStandbyBehind"]),
+    ("a standby is stuck", standby("stuck", 600), ["ChainringStandbyNotFollowing"]),
+    ("the follower of a standby does not run", standby("silent", 600), ["ChainringStandbyNotFollowing"]),
+    ("a follower keeps up", healthy() | {FOLLOWER: f"2{ALWAYS}"}, []),
+    ("a follower is behind", healthy() | {FOLLOWER: f"61{ALWAYS}"}, ["ChainringFollowerBehind"]),
+    ("a follower that was behind has gone", healthy() | {FOLLOWER: "600x50 stale"}, []),
+]
+
+
 def promtool_test(what, series, alarms):
     firing = f'count by (alertname) (ALERTS{{alertstate="firing"}}) > bool 0  # {what}'
     return promtool.case(series, MINUTES, {firing: [f'{{alertname="{alarm}"}}' for alarm in alarms]})
@@ -259,7 +276,8 @@ class Alarms(unittest.TestCase):
             rows = re.findall(r"^PROBLEM\((\w+), (\w+),", file.read(), re.MULTILINE)
         self.assertIn(("began_empty", "critical"), rows)
         firing = 'count by (alertname, kind, severity) (ALERTS{alertstate="firing",kind!=""})'
-        alarms = [f'{{alertname="{BY_SEVERITY[level]}",kind="{kind}",severity="{level}"}}' for kind, level in rows]
+        alarms = [f'{{alertname="{BY_SEVERITY[level]}",kind="{kind}",severity="{level}"}}' for kind, level in rows
+                  if kind != "standby"]  # That state is meant to last.
         case = promtool.case({problem(*row): "1x25" for row in rows}, 25 * 60, {firing: alarms})
         promtool.play([case | {"interval": "1h"}], [RULES], "1h")
 

@@ -11,6 +11,7 @@ target_link_libraries(sim_world PUBLIC chainring_base)
 add_library(cluster_world STATIC)
 chainring_compile_together(cluster_world warm_role SOURCES
   backups/backup_client.cc backups/backup_history.cc backups/backups.cc backups/restored_backup.cc
+  backups/follower_client.cc backups/following.cc
   caches/cache_book.cc caches/cache_writer.cc caches/caches.cc caches/caching_client.cc
   clients/calls.cc clients/client.cc clients/container_calls.cc clients/listening_client.cc clients/memory_client.cc
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
@@ -173,14 +174,15 @@ chainring_test(sim_tests LINK cluster_world EXTENDED
 chainring_test(router_inside_test LINK cluster_world EXTENDED SOURCES router_inside_test.cc)
 chainring_test(key_uses_test LINK cluster_world EXTENDED SOURCES key_uses_test.cc)
 chainring_test(own_disk_test LINK cluster_world EXTENDED SOURCES own_disk_test.cc)
-chainring_test(backup_test LINK cluster_world EXTENDED SOURCES backups/backup_test.cc)
+chainring_test(backup_test LINK cluster_world EXTENDED SOURCES backups/backup_test.cc backups/stream_test.cc)
 chainring_test(extremes_test LINK cluster_world EXTENDED SOURCES extremes_test.cc)
 # Clusters without sharding, and clusters that switch. `./dev test long seeds` runs every course in both ways.
 foreach(RUN "unsharded --seeds 8" "unsharded --router-inside --first 9 --seeds 6" "unsharded --failure --seeds 3"
     "unsharded --power --episode cut-in-pass --nodes 3" "switches --seeds 6" "switches --unsharded --calm --seeds 2"
     "switches --unsharded --router-inside --logs" "switches --power --episode cut --nodes 3"
     "switches --unsharded --power --episode moving-keys --nodes 5" "unsharded --router-inside --always --seeds 3"
-    "switches --power --always --episode cut --nodes 3")
+    "switches --power --always --episode cut --nodes 3" "follower --seeds 8" "follower --calm --seeds 2"
+    "follower --failure --seeds 2" "follower --switches --unsharded --seeds 2")
   separate_arguments(OPTIONS UNIX_COMMAND "--${RUN}")
   add_test(NAME "cluster simulation: ${RUN}" COMMAND cluster_sim ${OPTIONS})
   set_tests_properties("cluster simulation: ${RUN}" PROPERTIES COST 5)

@@ -72,7 +72,8 @@ bool has_spread_siblings(const ClusterPlan& plan) {
 
 // The courses `power` and `greedy` keep no history against which a backup could be checked.
 bool takes_backups(const ClusterPlan& plan) {
-  return (plan.backups || plan.seed % 5 == 3) && plan.scenario != Scenario::power && plan.scenario != Scenario::greedy;
+  return (plan.backups || plan.follower || plan.seed % 5 == 3) && plan.scenario != Scenario::power &&
+         plan.scenario != Scenario::greedy;
 }
 
 // The course `cut_off` starts its own caches.
@@ -153,6 +154,7 @@ Shape draw_shape(Random& random, const ClusterPlan& plan) {
   if ((plan.unsharded || has_spread_siblings(plan)) && !shape.evicts) shape.sibling_clients = 3;
   if (plan.router_inside) put_routers_inside(shape, random);
   if (takes_backups(plan)) prepare_for_backups(shape, plan.scenario, random);
+  if (plan.follower) shape.stream_backlog = uint64_t{256} << 20;
   return shape;
 }
 
@@ -349,6 +351,7 @@ RunReport Cluster::play() {
   if (plan_.scenario != Scenario::all_faults) hosts_.the_operator()->leave_the_rules();
   hosts_.the_operator()->move_keys(notebook_.keys_move);
   if (takes_backups(plan_)) backups_.emplace(world_, hosts_, notebook_, world_time_);
+  if (plan_.follower && backups_) following_.emplace(world_, hosts_, backups_->history());
   if (has_caches(plan_)) caches_.emplace(world_, hosts_, notebook_, world_time_);
   if (caches_ || plan_.scenario == Scenario::cut_off) watch_caches();
   everybody_knows_at_ = world_.now() + kKnownWithin;
@@ -394,6 +397,7 @@ RunReport Cluster::play() {
   if (violation_.empty()) violate(misplaced_key(hosts_));
   if (violation_.empty()) invariants_.check_all_slots();
   if (violation_.empty()) violation_ = invariants_.violation();
+  if (violation_.empty() && following_) judge_follower(report);
   duties_.update_losses();
   // Transactions and queues are not judged after a loss.
   const bool keeps_all = plan_.scenario == Scenario::calm || plan_.scenario == Scenario::restart ||
@@ -779,6 +783,23 @@ void Cluster::judge_histories(RunReport& report) {
   if (report.unjudged_keys > kUnjudgedKeysMost) {
     violate(concat(report.unjudged_keys, " keys could not be judged within ", kJudgeStatesMax, " states each"));
   }
+}
+
+// A Redis continues only at the process that it has left [resume-by-cut].
+void Cluster::judge_follower(RunReport& report) {
+  FollowerClient& follower = following_->follower();
+  for (Micros waited = 0;; waited += kKnownWithin) {
+    const std::string other = difference_from_cluster(follower.data(), hosts_);
+    if (other.empty()) break;
+    if (waited > kInPlaceWithin) return violate(concat("[stream-by-cuts] all is quiet, and at the follower ", other));
+    run_for(kKnownWithin);
+  }
+  if (!follower.fault().empty()) violate(concat("[stream-by-cuts] the follower's stream ", follower.fault()));
+  const bool is_gentle = plan_.scenario == Scenario::calm || plan_.scenario == Scenario::failure || is_rollout_gentle_;
+  if (is_gentle && follower.speaks_cuts() && follower.full_copies() > 1)
+    violate("[resume-by-cut] the follower has needed a second full copy");
+  report.segments = follower.segments();
+  report.full_copies = follower.full_copies();
 }
 
 void Cluster::judge_backups(RunReport& report) {

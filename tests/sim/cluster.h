@@ -9,6 +9,7 @@
 #include <string>
 
 #include "tests/sim/backups/backups.h"
+#include "tests/sim/backups/following.h"
 #include "tests/sim/caches/caches.h"
 #include "tests/sim/clients/client.h"
 #include "tests/sim/faults/excuses.h"
@@ -51,6 +52,7 @@ struct ClusterPlan {
   bool logs = false;           // nodes have append-only logs in any scenario, and the run ends with a power cut
   bool syncs = false;          // they have `appendfsync always`; REQUIRES: logs
   bool router_inside = false;  // routers run inside nodes, in any scenario
+  bool follower = false;       // a follower runs too; it implies backups
   bool backups = false;        // clients take backups, whatever the seed is
   bool caches = false;         // clients cache keys, whatever the seed is
   bool unsharded = false;      // the cluster is bootstrapped with `sharding no`
@@ -84,6 +86,8 @@ struct RunReport {
   uint64_t local_reads = 0;  // [local-read]
   uint64_t backups = 0;      // that are complete
   uint64_t failed_backups = 0;
+  uint64_t segments = 0;  // that a follower has applied
+  uint64_t full_copies = 0;
   uint64_t cached_values = 0;
   uint64_t switches = 0;  // of sharding, in either direction
   FaultCounts faults;
@@ -136,6 +140,7 @@ class Cluster {
   void coordinators_lost();
   void judge_histories(RunReport& report);
   void judge_backups(RunReport& report);
+  void judge_follower(RunReport& report);
   void judge_spanning(RunReport& report);
   void judge_expiry(RunReport& report);
   void judge_queues_of_workers(RunReport& report);
@@ -163,6 +168,8 @@ class Cluster {
   Parent parent_{world_, hosts_};
   Restarts restarts_{world_, hosts_};
   std::optional<Backups> backups_;
+  std::optional<Following> following_;
+  bool is_rollout_gentle_ = false;  // it has waited for readiness, and nothing has failed
   std::optional<Caches> caches_;
   HostId recovery_operator_;
   std::string violation_;

@@ -89,6 +89,7 @@ bool* flag_named(std::string_view option, sim::ClusterPlan& plan) {
   if (option == "--logs" || option == "--from-disk") return &plan.logs;
   if (option == "--always") return &plan.syncs;
   if (option == "--backups") return &plan.backups;
+  if (option == "--follower") return &plan.follower;
   if (option == "--caches") return &plan.caches;
   if (option == "--unsharded") return &plan.unsharded;
   if (option == "--switches") return &plan.switches;
@@ -164,6 +165,8 @@ struct Total {
     runs.local_reads += run.local_reads;
     runs.switches += run.switches;
     runs.backups += run.backups;
+    runs.segments += run.segments;
+    runs.full_copies += run.full_copies;
     runs.failed_backups += run.failed_backups;
     runs.cached_values += run.cached_values;
     runs.faults.add(run.faults);
@@ -193,9 +196,10 @@ std::string summary(const Total& total) {
       runs.ring_changes.of_duty, " after losses, ", runs.loads_compared, " slots from logs compared, ",
       runs.disk_catch_ups, " catch-ups from disk, ", runs.writes_undone, " writes undone, ", runs.revocations,
       " revocations, ", runs.limited_calls_done, " calls of limited users done and ", runs.limited_calls_refused,
-      " refused, ", runs.backups, " backups complete and ", runs.failed_backups, " failed, ", runs.cached_values,
-      " values cached, ", runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ",
-      std::llround(total.cpu[middle]), ", most ", std::llround(total.cpu.back()), "; served again after: median ",
+      " refused, ", runs.backups, " backups complete and ", runs.failed_backups, " failed, ", runs.segments,
+      " segments followed after ", runs.full_copies, " full copies, ", runs.cached_values, " values cached, ",
+      runs.unjudged_keys, " keys unjudged; milliseconds of CPU: median ", std::llround(total.cpu[middle]), ", most ",
+      std::llround(total.cpu.back()), "; served again after: median ",
       total.served_after[middle] / chainring::kMicrosPerMilli, " ms, most ",
       total.served_after.back() / chainring::kMicrosPerMilli, " ms; longest wait of a client: median ",
       total.longest_waits[middle] / chainring::kMicrosPerMilli, " ms, most ",
@@ -214,7 +218,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr,
                  "usage: cluster_sim --seeds N [--first S] | --seed S [--verbose] [--backups] [--logs] [--moves] "
                  "[--router-inside] [--from-disk]\n"
-                 "  [--unsharded] [--switches] [--caches] [--always]\n"
+                 "  [--unsharded] [--switches] [--caches] [--always] [--follower]\n"
                  "  [--calm | --failure | --greedy | --restart | --rolling | --sick | --upgrade | --users |\n"
                  "   --restore | --cut-off | --zones | --power [--episode NAME] [--nodes N]]\n");
     return 2;

@@ -237,6 +237,7 @@ Settings Hosts::settings(Role role, const std::string& name, uint16_t port) cons
   must(settings.set(Setting::coordinators, coordinator_list_));
   if (shape_.has_peer_secret) must(settings.set(Setting::peer_secret, "the secret of the simulated peers"));
   must(settings.set(Setting::stop_within, concat(shape_.stop_within)));
+  must(settings.set(Setting::stream_backlog, concat(shape_.stream_backlog)));
   if (role == kNodeRole) must(settings.set(Setting::copy_rate, concat(shape_.copy_rate)));
   if (shape_.lease != 0) {
     must(settings.set(Setting::lease_ms, concat(shape_.lease)));

@@ -55,6 +55,7 @@ struct Shape {
   size_t waiting_clients = 0;     // clients of routers that wait for locks, and make guarded writes
   size_t scripting_clients = 0;   // clients of routers that pipeline scripts
   size_t sibling_clients = 0;     // clients of routers that check commands on several keys
+  uint64_t stream_backlog = 0;    // bytes
   bool begins_unsharded = false;  // [one-slot]
   bool switches = false;          // the operator switches sharding off and on
   bool eager_clients = false;

@@ -5,9 +5,12 @@ COMMAND(bgsave, "bgsave", "[SCHEDULE]", -1, kAdmin | kNoScript, Routing::session
 COMMAND(lastsave, "lastsave", "", 1, kLoading | kStale | kFast, Routing::session, .group = Group::server,
   .since = "1.0.0", .complexity = "O(1)", .summary = "Returns the Unix time at which this router last wrote dump.rdb.",
   .categories = "admin dangerous", .tips = "nondeterministic_output")
+COMMAND(psync, "psync", "replicationid offset", -3, kAdmin | kNoScript | kNoMulti, Routing::session,
+  .group = Group::server, .since = "2.8.0", .complexity = "O(N) where N is the number of keys",
+  .summary = "Sends all data and then every change, for a replica or a standby.")
 COMMAND(replconf, "replconf", "[option value [option value ...]]", -1,
   kAdmin | kNoScript | kLoading | kStale | kAllowBusy, Routing::session, .group = Group::server, .since = "3.0.0",
-  .complexity = "O(1)", .summary = "Sets options for a following SYNC.")
+  .complexity = "O(1)", .summary = "Sets options for a following SYNC or PSYNC.")
 COMMAND(ring_export, "ring|export", "slot cursor", 4,
   kAdmin | kNoScript | kReadonly | kHeadOnly | kLongRunning | kRingCommand, Routing::slot, .group = Group::ring,
   .since = "0.1.0", .complexity = "O(N) where N is the size of the keys returned",

@@ -102,6 +102,7 @@ struct LockFixture : LockHost {
   uint64_t lock_count_max() const override { return state.ring().settings().lock_count_max; }
   const MemoryBudget& budget() const override { return memory_budget; }
   size_t replicas() const override { return 1; }
+  std::string_view write_refusal(const LeaderRequest&) const override { return refusal_of_writes; }
   bool stops_revoked(LeaderRequest& request) override;
   void script_ran(const Origin& origin, protocol::ScriptRan ran) override;
   void answer(const Origin& origin, protocol::ReplyStatus status, std::string_view body) override;
@@ -132,6 +133,7 @@ struct LockFixture : LockHost {
   uint64_t revoked_at = 0;
   std::optional<ErrorCode> refusal;  // with which the log refuses entries
   std::set<ConnId> silent;
+  std::string_view refusal_of_writes;
   bool client_is_gone = false;  // when a client that is connected here is granted a lock
 
   State state;

@@ -138,6 +138,7 @@ TEST_CASE("command_table: says of Redis' commands what Redis says of them") {
       // Without no_async_loading: nothing is loaded beside data that is served.
       {"bgsave", "bgsave -1 [admin noscript] 0 0 0 [@admin @dangerous @slow] []"},
       {"save", "save 1 [admin no_multi noscript] 0 0 0 [@admin @dangerous @slow] []"},
+      {"psync", "psync -3 [admin no_multi noscript] 0 0 0 [@admin @dangerous @slow] []"},
       {"sync", "sync 1 [admin no_multi noscript] 0 0 0 [@admin @dangerous @slow] []"},
   };
   const Lines redis = redis_lines();

@@ -305,15 +305,15 @@ TEST_CASE_METHOD(Exporting, "Export: few run at once, and one whose client is go
   CHECK(ask("SAVE") == "-ERR Background save already in progress\r\n");
 }
 
-TEST_CASE_METHOD(Exporting, "Exports: replicas and wrong requests are refused") {
-  for (const char* line : {"SYNC", "REPLCONF listening-port 1", "REPLCONF capa eof capa psync2\r\nSYNC"}) {
-    CHECK_THAT(ask(line), Contains("-ERR Chainring does not support Redis replicas"));
+TEST_CASE_METHOD(Exporting, "Exports: a replica's SYNC and wrong requests are refused") {
+  for (const char* line : {"SYNC", "REPLCONF capa eof capa psync2\r\nSYNC"}) {
+    CHECK_THAT(ask(line), Contains("-ERR SYNC only sends one RDB file"));
   }
   for (const char* line : {"REPLCONF still", "REPLCONF still 2", "REPLCONF a b", "REPLCONF rdb-filter-only a",
                            "BGSAVE now", "RING EXPORT 16384 0"}) {
     CHECK_THAT(ask(line), StartsWith("-ERR "));
   }
-  CHECK_THAT(ask("REPLCONF capa eof rdb-only 1\r\nMONITOR\r\nSYNC"), Contains("-ERR SYNC needs"));
+  CHECK_THAT(ask("REPLCONF capa eof rdb-only 1\r\nMONITOR\r\nSYNC"), Contains("-ERR SYNC and PSYNC need"));
   test::Rig diskless;
   const ConnId client = diskless.connect();
   diskless.send(client, "SAVE\r\n");

@@ -176,7 +176,7 @@ TEST_CASE("config_line: what it writes is read back, whatever is in it") {
 
 TEST_CASE("apply_config: a secret in the wrong place is not repeated", "[no-secret-logged]") {
   const std::string text = GENERATE("port 1\nhunter", "port 1\nrequirepass:hunter x",
-                                    "coordinators redis://a:hunter@h:1", "masterauth = 777777777777777777777777");
+                                    "coordinators redis://a:hunter@h:1", "primaryauth = 777777777777777777777777");
   CHECK_THAT(apply(text.c_str()).mistakes,
              Catch::StartsWith("n.toml:") && !Catch::Contains("hunter") && !Catch::Contains("777"));
 }

@@ -94,7 +94,7 @@ TEST_CASE("SettingReader: a protection turns on its equivalent, and is refused i
 }
 
 TEST_CASE("SettingReader: what has no meaning gets a note, and what holds anyway gets none") {
-  for (const char* name : {"io-threads", "tcp-backlog", "masterauth", "logfile", "repl-backlog-size"}) {
+  for (const char* name : {"io-threads", "tcp-backlog", "primaryauth", "logfile", "repl-backlog-size"}) {
     for (const ReadByUp& read : read_from_each_source(name, "987654321")) {
       CHECK(contains(read.notes, name));
       CHECK_FALSE(contains(read.notes, "987654321"));

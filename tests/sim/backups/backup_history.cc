@@ -32,8 +32,23 @@ void BackupHistory::add(const Backup& backup) {
   RestoredBackup data(backup.file);
   if (!data.fault().empty()) return report(data.fault());
   if (!data.claims_one_cut()) return report("does not say that it shows one moment");
-  note_reads(data);
-  note_lists(data);
+  has_locks_ = true;
+  check(data, true);
+}
+
+void BackupHistory::add_followed(RestoredBackup& data, Micros began, Micros ended, Millis key_time,
+                                 bool counts_as_reads) {
+  began_ = began;
+  ended_ = ended;
+  has_locks_ = false;
+  data.hide_expired(key_time);
+  check(data, counts_as_reads);
+  data.hide_expired(0);
+}
+
+void BackupHistory::check(RestoredBackup& data, bool counts_as_reads) {
+  if (counts_as_reads) note_reads(data);
+  note_lists(data, counts_as_reads);
   check_queues(data);
   if (data.keys().contains({0, "ghost"})) report("has a provisional key", spanning_keys());
   check_within_slots(data);
@@ -56,7 +71,7 @@ void BackupHistory::note_reads(RestoredBackup& data) {
     if (!calls.take(read, commands.size() == 1 ? replies.items[0] : replies)) report(concat("has no string ", key));
     reads_.push_back(std::move(read));
   };
-  for (const std::string& key : lock_strings()) note(key, {{"GET", key}});
+  for (const std::string& key : has_locks_ ? lock_strings() : std::vector<std::string>()) note(key, {{"GET", key}});
   const std::vector<std::string> all_pairs = pairs();
   for (const std::string& key : all_keys()) {
     if (!is_container_group(key)) {
@@ -68,12 +83,13 @@ void BackupHistory::note_reads(RestoredBackup& data) {
 }
 
 // Each list is a read of its own, because a cut does not keep the real-time order of unrelated writes.
-void BackupHistory::note_lists(RestoredBackup& data) {
+void BackupHistory::note_lists(RestoredBackup& data, bool counts_as_reads) {
   std::set<std::string> elements;
   for (const std::string& key : spanning_keys()) {
-    if (key.find("list") == std::string::npos) continue;
+    if (key.find("list") == std::string::npos || (!has_locks_ && key.starts_with("lock:"))) continue;
     const std::vector<std::string> found = list_in(data, key);
     elements.insert(found.begin(), found.end());
+    if (!counts_as_reads) continue;
     notebook_.list_transactions.push_back(
         {kFirstBackupReader, {{key, {}, found}}, began_, ended_, Operation::Outcome::returned});
   }
@@ -82,7 +98,7 @@ void BackupHistory::note_lists(RestoredBackup& data) {
     for (const ListTransaction::Step& step : transaction.steps) {
       if (step.appended.empty()) continue;
       const bool is_there = elements.contains(step.appended);
-      if (is_there && step.list.starts_with("lock:")) continue;  // locks are read after the cut
+      if ((is_there || !has_locks_) && step.list.starts_with("lock:")) continue;  // locks are read after the cut
       (is_there ? present : missing) = concat(step.appended, " in ", step.list);
     }
     if (!present.empty() && !missing.empty()) report(concat("has ", present, " without ", missing), spanning_keys());
@@ -137,7 +153,9 @@ void BackupHistory::check_ledger(RestoredBackup& data) {
 }
 
 void BackupHistory::report(std::string_view what, std::vector<std::string> keys) {
-  findings_.push_back({concat("[backup-cut] the backup from ", began_, " to ", ended_, " ", what), std::move(keys)});
+  findings_.push_back({concat(has_locks_ ? "[backup-cut] the backup" : "[stream-by-cuts] the follower's state",
+                              " from ", began_, " to ", ended_, " ", what),
+                       std::move(keys)});
 }
 
 std::string BackupHistory::violation() const {

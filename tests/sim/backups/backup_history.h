@@ -23,6 +23,8 @@ class BackupHistory {
 
   // REQUIRES: the backup has succeeded.
   void add(const Backup& backup);
+  // The same for the state of a follower, which has no locks, and keeps expired keys. `key_time` is that of `began`.
+  void add_followed(RestoredBackup& data, Micros began, Micros ended, Millis key_time, bool counts_as_reads);
   // Returns the first violation that no loss of slots explains, or an empty text. REQUIRES: all losses are known.
   [[nodiscard]] std::string violation() const;
   // For the checker of linearizability. The reads of lists over several slots are in the notebook.
@@ -35,8 +37,9 @@ class BackupHistory {
     std::vector<std::string> keys;  // the loss of any of them explains it
   };
 
+  void check(RestoredBackup& data, bool counts_as_reads);
   void note_reads(RestoredBackup& data);
-  void note_lists(RestoredBackup& data);
+  void note_lists(RestoredBackup& data, bool counts_as_reads);
   void check_within_slots(RestoredBackup& data);
   void check_across_slots(RestoredBackup& data);
   void check_queues(RestoredBackup& data);
@@ -46,6 +49,7 @@ class BackupHistory {
   Notebook& notebook_;
   const Ledger& ledger_;
   Micros began_ = 0, ended_ = 0;  // of the backup that is being added
+  bool has_locks_ = true;
   size_t size_ = 0;
   std::vector<Operation> reads_;
   std::vector<Finding> findings_;

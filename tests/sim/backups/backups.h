@@ -19,7 +19,7 @@ class Backups {
 
   // Whether a backup that began after the faults has ended, and no other one runs. The clients then stay quiet.
   [[nodiscard]] bool have_ended() const;
-  [[nodiscard]] const BackupHistory& history() const { return history_; }
+  [[nodiscard]] BackupHistory& history() { return history_; }
   [[nodiscard]] uint64_t failed() const { return failed_; }
 
  private:

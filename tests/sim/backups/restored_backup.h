@@ -1,4 +1,5 @@
-// The keys of a backup file, restored into an engine so that ordinary commands can read them. No key expires there.
+// The keys of a backup file, restored into an engine so that ordinary commands can read and change them. No key
+// expires there.
 //
 // Thread-safety: none.
 #pragma once
@@ -24,7 +25,10 @@ class RestoredBackup {
   [[nodiscard]] const std::string& fault() const { return fault_; }
   [[nodiscard]] bool claims_one_cut() const { return claims_one_cut_; }
   [[nodiscard]] const std::map<Name, Millis>& keys() const { return keys_; }  // with their expiry times
-  // REQUIRES: the command's only key is its first argument.
+  void list_keys();                                                           // anew, after commands have changed them
+  // From now on, reads do not see the keys that have expired by this time of keys. 0 ends that.
+  void hide_expired(Millis time) { hidden_until_ = time; }
+  [[nodiscard]] engine::Database& database() { return database_; }  // all keys are in slot 0
   [[nodiscard]] protocol::ReplyValue run(const Operation::Command& command, uint8_t db = 0);
 
  private:
@@ -34,6 +38,7 @@ class RestoredBackup {
   engine::Database database_{engine::DatabaseOptions{.hash_seed = 7}};
   std::map<Name, Millis> keys_;
   bool claims_one_cut_ = false;
+  Millis hidden_until_ = 0;
   std::string fault_;
 };
 

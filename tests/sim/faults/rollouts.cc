@@ -58,6 +58,7 @@ void Rollouts::run() {
   cluster_.fault_injector_.begin(FaultInjector::Mix::none);
   cluster_.run_for(kMicrosPerSecond / 2);  // the clients write their first keys
   is_careful_ = world_.random().percent(50);
+  cluster_.is_rollout_gentle_ = is_careful_ && !has_faults_;
   const auto all_are_ready = [this] {
     return std::ranges::all_of(hosts_.nodes(), [this](HostId node) { return is_ready(node); });
   };
