@@ -24,6 +24,7 @@
 # ./dev bench backup [--megabytes N]: what a backup costs in throughput, latency, memory and CPU time, beside BGSAVE.
 # ./dev bench persistence [PART...]: writes and rewrites with appendonly yes, beside Valkey.
 # ./dev bench durable [--rounds N]: writes with appendfsync always, beside Redis with and without replicas, and etcd.
+# ./dev bench standby [--share X]: the lag of a standby, its cost at the source, and the pause of a planned switch.
 # ./dev bench recovery [--megabytes N...] [--program PATH]: restarts, a repair and a crash of all nodes, beside Redis.
 # ./dev bench security [PART...] [--before PROGRAM]: what users and TLS cost, beside what they cost in Valkey.
 # ./dev bench reconnects [--clients N]: whether a node keeps its lease while 10,000 TLS clients connect at once.
@@ -106,6 +107,6 @@ if [[ ${1:-} == count && -z ${COPIED_BYTES_LIBRARY:-} ]]; then
   export COPIED_BYTES_LIBRARY=$PWD/build/release/bench/load/libcopied_bytes.so
 fi
 case ${1:-} in
-  count | nodes | reads | disk | backup | persistence | durable | move_keys) exec python3 "bench/$1.py" "${@:2}" ;;
+  count | nodes | reads | disk | backup | persistence | durable | standby | move_keys) exec python3 "bench/$1.py" "${@:2}" ;;
 esac
 exec python3 bench/speed.py "$@"

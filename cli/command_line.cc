@@ -25,6 +25,9 @@
 #include "supervisor/up/up.h"
 #include "transfer/export.h"
 #include "transfer/import.h"
+#include "transfer/standby/demote.h"
+#include "transfer/standby/promote.h"
+#include "transfer/standby/standby.h"
 
 namespace chainring::cli {
 namespace {
@@ -33,6 +36,7 @@ constexpr char kRunHeading[] = "Run a cluster";
 constexpr char kWatchHeading[] = "Watch a cluster";
 constexpr char kChangeHeading[] = "Change a cluster";
 constexpr char kKeysHeading[] = "Work with keys and locks";
+constexpr char kSitesHeading[] = "Work with two sites";
 constexpr char kRecoverHeading[] = "Recover from a loss";
 constexpr char kUsersHeading[] = "Manage users and secrets";
 
@@ -54,6 +58,9 @@ constexpr console::CommandRow kCommandRows[] = {
     {"ask", kKeysHeading, define_ask},
     {"import", kKeysHeading, transfer::define_import},
     {"export", kKeysHeading, transfer::define_export},
+    {"standby", kSitesHeading, transfer::define_standby},
+    {"promote", kSitesHeading, transfer::define_promote},
+    {"demote", kSitesHeading, transfer::define_demote},
     {"serve-empty", kRecoverHeading, define_serve_empty},
     {"serve-older", kRecoverHeading, define_serve_older},
     {"recover", kRecoverHeading, define_recover},

@@ -21,6 +21,7 @@
 #include "protocol/error_kind.h"
 #include "transfer/file_conversion.h"
 #include "transfer/router_client.h"
+#include "transfer/stream/followed_export.h"
 #include "transfer/sync_stream.h"
 
 namespace chainring::transfer {
@@ -256,9 +257,33 @@ int run_export(const ExportCommand& command) {
 struct ExportArguments {
   ExportCommand command;
   std::optional<std::string> format;
+  std::string keep = "24h";
 };
 
+int run_followed_export(const ExportCommand& command) {
+  const Status status = follow_into_folder(command);
+  return status.ok() ? console::kDone : console::fail_command("export", status.message());
+}
+
+// "90s", "30m", "24h" or "7d"
+std::optional<Millis> parse_retention(std::string_view text) {
+  constexpr std::pair<char, Millis> kUnits[] = {{'s', 1000}, {'m', 60'000}, {'h', 3'600'000}, {'d', 86'400'000}};
+  constexpr uint64_t kCountMax = 1'000'000;
+  const uint64_t count = parse_uint(text.substr(0, text.size() - 1)).value_or(0);
+  for (const auto& [letter, length] : kUnits) {
+    if (text.ends_with(letter) && count > 0 && count <= kCountMax) return static_cast<Millis>(count) * length;
+  }
+  return std::nullopt;
+}
+
 Result<console::Invocation> export_invocation(ExportArguments& given) {
+  if (given.command.follows) {
+    const std::optional<Millis> retention = parse_retention(given.keep);
+    if (!retention) return console::wrong_usage("export", "--keep takes a time such as 30m, 24h or 7d");
+    if (given.command.file == "-") return console::wrong_usage("export", "--follow needs a folder");
+    given.command.retention = *retention;
+    return console::Invocation(given.command, run_followed_export);
+  }
   if (given.format == "redis-7.4") {
     given.command.format = {engine::RdbDialect::redis, engine::kRdbFieldDeadlinesVersion};
   } else if (given.format == "valkey-9") {
@@ -280,13 +305,21 @@ console::CommandParser define_export(console::CommandBuilder app) {
       .type_name("FILE")
       .required();
   client::add_cluster_options(app, given->command);
+  console::OptionBuilder follow =
+      app.add_flag("--follow", given->command.follows,
+                   "Keep running, and store a backup and all later changes in the folder FILE, for `import --until`.");
+  app.add_option("--keep", given->keep, "With --follow: how far back every second can be restored. [24h]")
+      .type_name("TIME")
+      .needs(follow);
   app.add_flag(
-      "--still", given->command.still,
-      "Pause all writes for a few seconds, so that the Raft locks are from the same point in time as the keys.");
+         "--still", given->command.still,
+         "Pause all writes for a few seconds, so that the Raft locks are from the same point in time as the keys.")
+      .excludes(follow);
   app.add_option("--format", given->format,
                  "The oldest server that must load the file: redis-7.0, redis-7.4 or valkey-9. The last two keep the "
                  "TTLs of hash fields there. [redis-7.0]")
-      .type_name("NAME");
+      .type_name("NAME")
+      .excludes(follow);
   app.footer(
       "The file shows one point in time, and the cluster keeps serving meanwhile. If a node or the router fails, an\n"
       "export to a file starts again by itself. `chainring import` can load the file in every format.");

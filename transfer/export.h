@@ -14,6 +14,8 @@ struct ExportCommand : client::ClusterOptions {
   std::string file;    // "-" for standard output
   bool still = false;  // writes pause, so that locks and keys are from the same point in time [still-export]
   engine::RdbVersion format;
+  bool follows = false;  // `file` is a folder, which also gets all later changes
+  Millis retention = 0;  // for so long, every second can be restored from that folder
 };
 
 [[nodiscard]] console::CommandParser define_export(console::CommandBuilder app);

@@ -201,7 +201,7 @@ Status FileSurvey::take_restore(std::string_view key, std::string_view payload) 
 
 Status FileSurvey::take_command(std::span<const std::string_view> words) {
   if (limit != nullptr) limit->note_command();
-  const Result<LoggedCommand> command = classify_logged(words);
+  const Result<LoggedCommand> command = classify_logged(words, file.scripts());
   if (!command) return command.status();
   if (command->kind == LoggedCommand::Kind::unsupported && !checks_.skip_unsupported) return unsupported_command(words);
   if (command->kind != LoggedCommand::Kind::write) return {};

@@ -20,6 +20,7 @@
 #include "transfer/restore_config.h"
 #include "transfer/scan/scan_copy.h"
 #include "transfer/source/server_url.h"
+#include "transfer/stream/cluster_import.h"
 
 namespace chainring::transfer {
 namespace {
@@ -219,6 +220,7 @@ Status import_from_server(ImportTarget& target, const ImportCommand& command) {
   }
   Result<Source> source = Source::find(*command.from);
   if (!source) return source.status();
+  if (source->servers().front().is_chainring()) return import_from_cluster(target, command);
   if (!command.scan) {
     const Result<bool> followed = follow_source(target, *source, command);
     if (!followed || *followed) return followed.status();
@@ -279,10 +281,11 @@ console::CommandParser define_import(console::CommandBuilder app) {
                      "RDB files, append-only files or directories, - for standard input, or the directories of nodes.")
           .type_name("FILE");
   console::OptionBuilder from =
-      app.add_option("--from", given->from_url,
-                     concat("Copy from the server or Redis Cluster at redis://[user@]host[:port], and cut over. "
-                            "rediss:// uses TLS. [credentials: $",
-                            kFromUserVariable, ", $", kFromPasswordVariable, ']'))
+      app.add_option(
+             "--from", given->from_url,
+             concat("Copy from the server, Redis Cluster or Chainring at redis://[user@]host[:port], and cut over. "
+                    "rediss:// uses TLS. [credentials: $",
+                    kFromUserVariable, ", $", kFromPasswordVariable, ']'))
           .type_name("URL")
           .excludes(paths);
   const auto add_for_from = [&](const char* name, std::string& value, const char* type, const char* doc) {

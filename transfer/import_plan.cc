@@ -11,6 +11,7 @@
 #include "transfer/config_changes.h"
 #include "transfer/file_survey.h"
 #include "transfer/input/directory_search.h"
+#include "transfer/input/followed_folder.h"
 #include "transfer/input/manifest.h"
 #include "transfer/input/stored_config.h"
 #include "transfer/node_logs.h"
@@ -52,7 +53,8 @@ class ImportPlanner {
   Status add_paths(const std::vector<std::string>& paths) {
     std::vector<std::string> directories;
     for (const std::string& path : paths) {
-      const Result<std::vector<std::string>> parts = files_of_manifest(path);
+      Result<std::vector<std::string>> parts = files_of_period(path, checks_.until);
+      if (parts->empty()) parts = files_of_manifest(path);
       if (!parts) return parts.status();
       std::error_code ignored;
       if (parts->empty() && path != "-" && fs::is_directory(path, ignored)) {
@@ -108,6 +110,11 @@ class ImportPlanner {
     return {};
   }
 
+  Status add_backup(const InputFile& input, FileRole role) {
+    const Status added = add_backup_config(input);
+    return added.ok() ? add_input(input, role) : added;
+  }
+
   ImportPlan finish() && {
     if (!checks_.selection.is_all() && plan_.keys == 0 && !plan_.has_commands)
       plan_.warnings.emplace_back("no key in the files is selected by --db and --match");
@@ -131,8 +138,8 @@ class ImportPlanner {
       return in_file(path, {ErrorCode::invalid_argument, "it is a part of a node's log; import the whole directory"});
     const Result<InputFile> input = open_input(path, [&](size_t bytes) { checks_.on_progress(bytes_read_ += bytes); });
     if (!input) return input.status();
-    if (Status added = role == FileRole::alone ? add_backup_config(*input) : Status(); !added.ok()) return added;
-    return add_input(*input, role);
+    const bool is_backup = role == FileRole::alone || (role == FileRole::part && input->is_followed);
+    return is_backup ? add_backup(*input, role) : add_input(*input, role);
   }
 
   Status add_backup_config(const InputFile& input) {
@@ -189,7 +196,8 @@ class ImportPlanner {
   }
 
   Status note_last_change(const std::string& path) {
-    const Result<std::string> note = limit_->describe_last_change();
+    const bool has_later_period = files_of_period(path, checks_.until) != files_of_period(path, {});
+    const Result<std::string> note = limit_->describe_last_change(has_later_period);
     if (!note) return in_file(path, note.status());
     plan_.notes.push_back(concat(printable(path), ": ", *note));
     return {};
@@ -367,6 +375,12 @@ class ImportPlanner {
 Result<ImportPlan> plan_import(const std::vector<std::string>& paths, const ImportChecks& checks) {
   ImportPlanner planner(checks);
   if (Status added = planner.add_paths(paths); !added.ok()) return added;
+  return std::move(planner).finish();
+}
+
+Result<ImportPlan> plan_backup(const InputFile& backup, const ImportChecks& checks) {
+  ImportPlanner planner(checks);
+  if (Status added = planner.add_backup(backup, FileRole::snapshot); !added.ok()) return added;
   return std::move(planner).finish();
 }
 

@@ -19,6 +19,7 @@
 #include "transfer/input/command_reader.h"
 #include "transfer/input/input_file.h"
 #include "transfer/key_selection.h"
+#include "transfer/logged_command.h"
 
 namespace chainring::transfer {
 
@@ -26,6 +27,8 @@ using ImportSlots = std::bitset<kSlotCount>;
 
 // A file has an RDB part, commands, or both in this order.
 struct ImportFile {
+  [[nodiscard]] Scripts scripts() const { return input.is_followed ? Scripts::allowed : Scripts::refused; }
+
   InputFile input;
   bool has_rdb = true;
   uint64_t commands_end = 0;  // the offset up to which its commands are imported; 0 if it has none
@@ -66,9 +69,13 @@ struct ImportChecks {
 // Each of the `paths` is an RDB file, an append-only file, an append-only directory or its manifest, or "-". Files may
 // be compressed with gzip. As in Redis, an incomplete command or transaction at the end of the last file is left out.
 //
+// The folder of `export --follow` counts as the append-only directory of the period that `until` is in.
+//
 // Otherwise all `paths` are directories with the slot files or logs of nodes, of which each slot's newest counts.
 // A damaged one among these is passed over only when all slots have whole files that are as new.
 [[nodiscard]] Result<ImportPlan> plan_import(const std::vector<std::string>& paths, const ImportChecks& checks);
+// The plan for one RDB file of Chainring, with its config.
+[[nodiscard]] Result<ImportPlan> plan_backup(const InputFile& backup, const ImportChecks& checks);
 // The plan for RDB files from running servers. It has one file for each, in their order.
 [[nodiscard]] Result<ImportPlan> plan_snapshots(const std::vector<InputFile>& snapshots, const ImportChecks& checks);
 

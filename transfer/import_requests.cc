@@ -131,6 +131,7 @@ void ImportRequests::begin_key(const RdbRecord& record) {
   name_ = record.key;
   if (record.deadline <= options_.now) return totals_.skip("keys that have expired", name_);
   if (record.db == 0 && name_ == kImportProgressKey) return totals_.skip("the progress of another import", name_);
+  if (name_ == kStandbyNoteKey) return totals_.skip("the note of a standby", name_);
   if (options_.locks.has(name_)) {
     if (options_.skips_locks) return totals_.skip("locks, which --db and --match leave alone", name_);
     if (options_.stand_ins == nullptr) {

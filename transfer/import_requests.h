@@ -29,6 +29,7 @@
 namespace chainring::transfer {
 
 inline constexpr std::string_view kImportProgressKey = "chainring:import";  // in database 0
+inline constexpr std::string_view kStandbyNoteKey = "chainring:standby";    // too; see transfer/standby/note.h
 
 struct ImportPosition {
   uint64_t keys = 0;     // of the files, written or skipped

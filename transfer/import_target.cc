@@ -20,23 +20,29 @@ constexpr Micros kPingEvery = 500 * kMicrosPerMilli;
 
 // Two imports would mix their pieces. That includes one that was killed while its router still has requests of it.
 Status be_the_only_import(client::RedisClient& router) {
-  if (const auto named = router.command({"CLIENT", "SETNAME", kImportClientName}); !named) return named.status();
+  const Result<std::vector<std::string>> others = namesakes(router, kImportClientName);
+  if (!others || others->empty()) return others.status();
+  return {ErrorCode::already_exists,
+          concat("another import is connected; wait until it finishes, or send CLIENT KILL ID ", others->front())};
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> namesakes(client::RedisClient& router, const std::string& name) {
+  if (const auto named = router.command({"CLIENT", "SETNAME", name}); !named) return named.status();
   const Result<client::RedisReply> own = router.command({"CLIENT", "ID"});
   if (!own) return own.status();
   const Result<client::RedisReply> clients = router.command({"CLIENT", "LIST"});
   if (!clients) return clients.status();
+  std::vector<std::string> ids;
   std::istringstream lines(clients->text);
   for (std::string line; std::getline(lines, line);) {
-    if (!line.starts_with("id=") || line.find(concat(" name=", kImportClientName, ' ')) == std::string::npos) continue;
+    if (!line.starts_with("id=") || !line.contains(concat(" name=", name, ' '))) continue;
     const std::string id = line.substr(3, line.find(' ') - 3);
-    if (id == concat(own->integer)) continue;
-    return {ErrorCode::already_exists,
-            concat("another import is connected; wait until it finishes, or send CLIENT KILL ID ", id)};
+    if (id != concat(own->integer)) ids.push_back(id);
   }
-  return {};
+  return ids;
 }
-
-}  // namespace
 
 void import_warns(std::string_view text) { console::print_error("import", concat("warning: ", text)); }
 
@@ -54,6 +60,11 @@ Result<ImportTarget> ImportTarget::connect(const client::ClusterOptions& options
   Result<client::RedisClient> router = connect_to_router(options);
   if (!router) return router.status();
   if (Status alone = be_the_only_import(*router); !alone.ok()) return alone;
+  return over(std::move(router));
+}
+
+Result<ImportTarget> ImportTarget::over(Result<client::RedisClient> router) {
+  if (!router) return router.status();
   ImportTarget target(*std::move(router));
   if (Status read = target.read_rules(); !read.ok()) return read;
   target.router_.set_timeout(kRouterSilenceMax);  // commands for the whole cluster wait for a failover

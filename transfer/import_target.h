@@ -20,10 +20,15 @@ void warn_of_evicted(uint64_t keys);
 // Tells the operator that a failure has left the cluster as it was.
 [[nodiscard]] Status with_nothing_written(const Status& failure);
 
+// Gives the connection this name, and returns the ids of the cluster's other connections that have it.
+[[nodiscard]] Result<std::vector<std::string>> namesakes(client::RedisClient& router, const std::string& name);
+
 class ImportTarget {
  public:
   // Fails if another import is connected to the cluster.
   [[nodiscard]] static Result<ImportTarget> connect(const client::ClusterOptions& options);
+  // For a connection that is no import. It passes an error on.
+  [[nodiscard]] static Result<ImportTarget> over(Result<client::RedisClient> router);
 
   [[nodiscard]] client::RedisClient& router() { return router_; }
   [[nodiscard]] const LockNames& locks() const { return locks_; }

@@ -76,11 +76,12 @@ bool searches_polygon(std::span<const std::string_view> words) {
 
 }  // namespace
 
-Result<LoggedCommand> classify_logged(std::span<const std::string_view> words) {
+Result<LoggedCommand> classify_logged(std::span<const std::string_view> words, Scripts scripts) {
   using Kind = LoggedCommand::Kind;
   if (is_left_out(words[0])) return LoggedCommand{Kind::left_out};
   const protocol::CommandSpec* spec = protocol::find_command(words);
   if (spec == nullptr || !protocol::arity_fits(*spec, words.size())) return LoggedCommand{Kind::unsupported};
+  if (spec->id == CommandId::eval && scripts == Scripts::allowed) return LoggedCommand{Kind::write, spec};
   if (spec->id != CommandId::select && !changes_data(*spec)) return LoggedCommand{Kind::unsupported};
   if (searches_polygon(words)) return LoggedCommand{Kind::unsupported};
   if (is_duplicate_message(spec->id, words)) return LoggedCommand{Kind::left_out};

@@ -27,8 +27,13 @@ struct LoggedCommand {
   std::vector<uint64_t> databases{};
 };
 
+// The stream of a Chainring has short scripts for the changes that no command makes exactly. The scripts in the files
+// of an old Redis are those of its clients, and may not do the same again.
+enum class Scripts : uint8_t { refused, allowed };
+
 // Fails if the command names a database that Chainring does not have. REQUIRES: !words.empty().
-[[nodiscard]] Result<LoggedCommand> classify_logged(std::span<const std::string_view> words);
+[[nodiscard]] Result<LoggedCommand> classify_logged(std::span<const std::string_view> words,
+                                                    Scripts scripts = Scripts::refused);
 
 // The error for a command of the kind `unsupported`.
 [[nodiscard]] Status unsupported_command(std::span<const std::string_view> words);

@@ -83,8 +83,9 @@ class ConfigRestore {
   }
 
   Status restore_setting(const std::string& name, const std::string& value) {
-    // A file must not be able to set a password or a path.
+    // A file must not be able to set a password or a path, nor to make the cluster a standby.
     const SettingSpec* const spec = find_setting(name);
+    if (spec != nullptr && spec->id == Setting::standby_of) return {};
     if (spec == nullptr || !spec->shared) {
       import_warns(concat("skipped the setting ", quoted_name(name), ", which is not cluster-wide in this release"));
       return {};
@@ -125,11 +126,15 @@ class ConfigRestore {
 
 }  // namespace
 
+Status restore_config(ImportTarget& target, const ImportPlan& plan, bool has_keys) {
+  return ConfigRestore(target, plan, has_keys).run();
+}
+
 Status restore_config(ImportTarget& target, const ImportPlan& plan) {
   if (!plan.config) return {};
   const Result<uint64_t> keys = target.key_count();
   if (!keys) return keys.status();
-  const Status status = ConfigRestore(target, plan, *keys > 0).run();
+  const Status status = restore_config(target, plan, *keys > 0);
   if (status.ok()) return {};
   return {status.code(),
           concat(status.message(), "\nno key was imported; ",

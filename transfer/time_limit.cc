@@ -25,11 +25,11 @@ Result<Millis> TimeLimit::last_change() const {
                        io::utc_text(latest_ ? *latest_ : *reached_at_)));
 }
 
-Result<std::string> TimeLimit::describe_last_change() const {
+Result<std::string> TimeLimit::describe_last_change(bool has_later_files) const {
   const Result<Millis> changed_at = last_change();
   if (!changed_at) return changed_at.status();
   return concat("the last change that is imported is from ", io::utc_text(*changed_at),
-                is_reached() ? "" : ", and there is no later one");
+                is_reached() || has_later_files ? "" : ", and there is no later one");
 }
 
 }  // namespace chainring::transfer

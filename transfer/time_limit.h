@@ -25,7 +25,7 @@ class TimeLimit {
   [[nodiscard]] bool is_reached() const { return reached_at_.has_value(); }
   // At the end: the second in which the data was last changed. It fails unless that is known to be before the limit.
   [[nodiscard]] Result<Millis> last_change() const;
-  [[nodiscard]] Result<std::string> describe_last_change() const;  // the same as a sentence
+  [[nodiscard]] Result<std::string> describe_last_change(bool has_later_files) const;  // the same as a sentence
 
  private:
   const Millis until_;

@@ -14,6 +14,7 @@
 #include "server/host/process_log.h"
 #include "server/parent/inner_router.h"
 #include "supervisor/host/host_children.h"
+#include "supervisor/host/standby_child.h"
 #include "supervisor/host/survey.h"
 #include "supervisor/parent_service.h"
 #include "supervisor/workers/parent.h"
@@ -24,6 +25,7 @@ namespace {
 constexpr Micros kHostCheckInterval = 200 * kMicrosPerMilli;
 constexpr Micros kNewHostSurveyInterval = 200 * kMicrosPerMilli;
 constexpr Micros kWaitingHostListensFor = 600 * kMicrosPerMilli;  // longer than the pause between two dials
+constexpr Micros kFollowerStopMax = kMicrosPerSecond;
 constexpr Micros kMemberSurveyInterval = 5 * kMicrosPerSecond;
 
 class HostRun {
@@ -41,7 +43,9 @@ class HostRun {
     survey_at_ = io::read_mono() + kNewHostSurveyInterval;
     while (status.ok() && !service_.signals().stop_asked() && !children_.is_restart_ordered()) {
       follow_coordinator_switch();
-      children_.check();
+      children_.check(standby_.pid());
+      if (state_.identity)
+        standby_.check(router_at(state_.list.own_host()), router_, host_coordinator_port(command_.settings));
       status = advance_survey();
       const Status health = state_.identity ? children_.health() : Status(ErrorCode::unavailable, awaited_);
       if (health.ok() && !std::exchange(has_served_, true)) log_.info("all processes of this host are serving");
@@ -146,18 +150,21 @@ class HostRun {
     log_.warning(concat("this host runs no coordinator while this file exists: ", path));
   }
 
-  // A new host asks all hosts. A member asks only itself, to remember the coordinators for its next start.
-  void begin_survey() {
+  [[nodiscard]] client::RedisEndpoint router_at(std::string host) const {
     client::RedisEndpoint login = client::parent_login(router_);
     if (!router_.text(Setting::peer_secret).empty()) login.password.clear();  // a mistyped host must not get it
-    for (std::string host : state_.list.hosts) {
-      if (host == state_.list.own_host()) {
-        host = router_.text(Setting::bind);
-        if (is_wildcard_host(host)) host = host == "::" ? "::1" : "127.0.0.1";
-      } else if (state_.identity) {
-        continue;
-      }
-      survey_.ask(login.at(host, router_.number(Setting::port)), host_coordinator_port(command_.settings));
+    if (host == state_.list.own_host()) {
+      host = router_.text(Setting::bind);
+      if (is_wildcard_host(host)) host = host == "::" ? "::1" : "127.0.0.1";
+    }
+    return login.at(host, router_.number(Setting::port));
+  }
+
+  // A new host asks all hosts. A member asks only itself, to remember the coordinators for its next start.
+  void begin_survey() {
+    for (const std::string& host : state_.list.hosts) {
+      if (!state_.identity || host == state_.list.own_host())
+        survey_.ask(router_at(host), host_coordinator_port(command_.settings));
     }
   }
 
@@ -235,6 +242,8 @@ class HostRun {
     if (children_.is_restart_ordered()) log_.info("exiting for a restart that an operator has ordered");
     log_.info("stopping all processes: a second SIGTERM or Ctrl-C would kill them at once, without saving anything");
     children_.signal(SIGCONT);
+    // It needs the router to release its lock.
+    for (const Micros until = io::read_mono() + kFollowerStopMax; !standby_.stop() && io::read_mono() < until;) wait();
     Status outcome;
     for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) {
       const Status stopping(ErrorCode::unavailable, concat("the ", server::role_name(role), " is stopping"));
@@ -255,6 +264,7 @@ class HostRun {
   ParentService service_{log_};
   HostState state_;
   HostChildren children_{command_, log_};
+  StandbyChild standby_{directory_, log_};
   Settings router_{kRouterRole};  // as last planned
   HostSurvey survey_;
   Micros survey_at_ = 0;

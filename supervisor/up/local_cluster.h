@@ -63,8 +63,9 @@ class LocalCluster {
   // blocks while its pipe is full.
   [[nodiscard]] std::vector<pollfd> poll_fds() const;
   void relay_output();
-  // Reaps exited processes that this one has inherited, such as the workers of a node that was killed.
-  void reap_orphans() const { members_.reap_orphans(); }
+  // Reaps exited processes that this one has inherited, such as the workers of a node that was killed. `spared` is a
+  // child that somebody else waits for.
+  void reap_orphans(pid_t spared = 0) const { members_.reap_orphans(spared); }
 
   // For those whose end count_running() has noticed. An inner router gets a process of its own.
   void start_again(Role role, Micros now);

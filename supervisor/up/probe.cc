@@ -31,8 +31,10 @@ Result<client::RedisReply> ask_first_router(const ClusterPlan& plan, const clien
 std::string first_line(std::string_view text) { return std::string(text.substr(0, text.find('\n'))); }
 
 // Writes, reads and removes a key that nobody else uses. It is the same each time, so a try that gave up leaves none.
-Status try_key(client::RedisClient& client) {
+// A standby refuses writes, so there the read must do.
+Status try_key(client::RedisClient& client, const client::StatusReport& report) {
   static const std::string key = concat("chainring:probe:", io::read_entropy());
+  if (report.standby) return client.command({"GET", key}).status();
   if (const auto set = client.command({"SET", key, key, "PX", kProbeLifeMs}); !set) {
     // Loaded data may fill the cluster. It serves all the same.
     return set.status().is(ErrorKind::out_of_memory) ? Status() : set.status();
@@ -62,11 +64,11 @@ Result<Probe> ask_router(const ClusterPlan& plan, const client::RedisEndpoint& r
   if (!report) return report.status();
   client::WaitReason reason = client::startup_wait_reason(*report, nodes);
   if (!reason.what.empty()) return Probe{std::move(reason), *std::move(report)};
-  Status tried = try_key(*client);
+  Status tried = try_key(*client, *report);
   if (!tried.ok() && any_slot_lacks_log(plan, router)) {  // the write is held back for longer [log-brakes]
     client = client::RedisClient::connect(router, request_timeout);
     if (!client) return client.status();
-    tried = try_key(*client);
+    tried = try_key(*client, *report);
   }
   // With full disks the cluster still serves reads, and the command that switches the logs off.
   if (!tried.ok() && !tried.is(ErrorKind::misconf)) return tried;

@@ -149,7 +149,7 @@ TEST_CASE("parse_command_line: help and version are texts, for every command") {
   CHECK(parsed<console::ShowText>({"--version"}).text ==
         concat("chainring ", kChainringVersion, "\nwire version ", kWireVersion, "\n"));
   for (const char* command : {"up", "node", "router", "coordinator", "status", "reshard", "serve-empty", "serve-older",
-                              "restart", "recover"}) {
+                              "restart", "recover", "standby", "promote", "demote"}) {
     CHECK(contains(parsed<console::ShowText>({command, "--help"}).text, "Usage: "));
   }
 }

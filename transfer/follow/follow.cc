@@ -31,12 +31,6 @@ constexpr Micros kCutOverSilenceMax = 10 * kMicrosPerSecond;
 constexpr Micros kQuietTime = kMicrosPerSecond;
 constexpr Micros kQuietWaitMax = 5 * kMicrosPerSecond;
 
-Status no_answer_possible() {
-  return {ErrorCode::invalid_argument,
-          "standard input has ended, so nobody can confirm the cut-over; run the command in a terminal, or add "
-          "--cut-over"};
-}
-
 class Follower {
  public:
   Follower(ImportTarget& target, Source& source, const ImportCommand& command)
@@ -329,6 +323,12 @@ class Follower {
 };
 
 }  // namespace
+
+Status no_answer_possible() {
+  return {ErrorCode::invalid_argument,
+          "standard input has ended, so nobody can confirm the cut-over; run the command in a terminal, or add "
+          "--cut-over"};
+}
 
 Result<bool> follow_source(ImportTarget& target, Source& source, const ImportCommand& command) {
   Follower follower(target, source, command);

@@ -13,6 +13,9 @@
 
 namespace chainring::transfer {
 
+// The error for a cut-over that nobody can confirm.
+[[nodiscard]] Status no_answer_possible();
+
 // Returns false if a server does not accept the import as a replica. It has then printed why, and written nothing.
 [[nodiscard]] Result<bool> follow_source(ImportTarget& target, Source& source, const ImportCommand& command);
 

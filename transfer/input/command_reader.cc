@@ -46,6 +46,7 @@ Result<size_t> CommandReader::read_one(std::string_view bytes, const TakeCommand
     if (end != std::string_view::npos) {
       const std::optional<Millis> time = goes_on_ ? timestamp_in(bytes.substr(0, end)) : std::nullopt;
       has_stopped_ = time && !goes_on_(*time);
+      if (see_) see_(bytes.substr(0, end), offset_ + end + 1);
       return end + 1;
     }
     if (bytes.size() < kAnnotationBytesMax) return size_t{0};

@@ -36,6 +36,9 @@ class CommandReader {
   // `goes_on` gets the time of each annotation such as "#TS:1700000000". If it returns false, the rest is ignored.
   void follow_timestamps(std::function<bool(Millis)> goes_on) { goes_on_ = std::move(goes_on); }
 
+  // `see` gets each annotation, and the offset behind it.
+  void follow_annotations(std::function<void(std::string_view line, uint64_t end)> see) { see_ = std::move(see); }
+
   // Gives `take` each command that the bytes complete. Annotations are passed over. An error names the offset of the
   // command. REQUIRES: no error so far.
   [[nodiscard]] Status feed(std::string_view bytes, const TakeCommand& take);
@@ -54,6 +57,7 @@ class CommandReader {
   uint64_t committed_;
   bool in_transaction_ = false;
   std::function<bool(Millis)> goes_on_;
+  std::function<void(std::string_view, uint64_t)> see_;
   bool has_stopped_ = false;
   protocol::RequestParser parser_;
 };

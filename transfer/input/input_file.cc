@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
+#include "transfer/input/followed_folder.h"
 #include "transfer/input/gunzip.h"
 
 namespace chainring::transfer {
@@ -37,6 +38,7 @@ Result<InputFile> copy_input(const std::string& name, const io::FilePieces& next
 
 Result<InputFile> describe_file(const std::string& path) {
   InputFile file{path};
+  file.is_followed = period_of(std::filesystem::path(path).filename().string()).has_value();
   std::error_code error;
   file.bytes = std::filesystem::file_size(path, error);
   if (!error) file.written = std::filesystem::last_write_time(path, error);
@@ -72,6 +74,14 @@ Result<io::FilePieces> read_input(const InputFile& file) {
   }
   Result<io::FilePieces> pieces = io::read_pieces(file.path);
   if (!pieces) return pieces;
+  if (file.is_followed) {
+    return io::FilePieces([next = *std::move(pieces), left = file.bytes]() mutable {
+      Result<std::string> piece = left == 0 ? std::string() : next();
+      if (piece && piece->size() > left) piece->resize(left);
+      if (piece) left -= piece->size();
+      return piece;
+    });
+  }
   const Result<InputFile> now = describe_file(file.path);
   if (!now) return now.status();
   if (now->bytes != file.bytes || now->written != file.written) {

@@ -42,6 +42,7 @@ std::optional<engine::BackupConfig> config_of_map_files(const std::vector<std::s
   for (const auto& [name, value] : newest.settings.values) config.settings[name] = value;
   config.settings.erase(std::string(kEvictOnlyOfNodes));  // options are no part of a backup
   config.settings.erase(std::string(kLogOfBootstrap));
+  config.settings.erase("standby-of");  // a restore must neither promote nor demote a cluster [standby-state]
   return config;
 }
 

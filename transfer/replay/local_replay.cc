@@ -2,12 +2,26 @@
 
 #include "base/text.h"
 #include "engine/database.h"
+#include "engine/script/catalogue.h"
+#include "engine/script/host.h"
 #include "transfer/import_requests.h"
 #include "transfer/input/saved_slots.h"
 #include "transfer/replay/replay_requests.h"
 
 namespace chainring::transfer {
 namespace {
+
+// Lets the scripts of a stream use every key, because all are in one slot here.
+class LocalScriptHost final : public engine::ScriptHost {
+ public:
+  [[nodiscard]] const engine::Catalogue& catalogue() const override { return nothing_loaded_; }
+  [[nodiscard]] protocol::UserRef user() const override { return nullptr; }
+  [[nodiscard]] Status admit(std::string_view /*key*/, uint8_t /*db*/) override { return {}; }
+  [[nodiscard]] bool out_of_memory() const override { return false; }
+
+ private:
+  engine::Catalogue nothing_loaded_;
+};
 
 // Answers requests as one connection to a cluster would, while expiry is held. All keys are in slot 0.
 class LocalServer {
@@ -34,6 +48,7 @@ class LocalServer {
     context.db = db_;
     context.slot = Slot{0};
     context.slots = kOnlySlot;
+    context.scripts = &scripts_;
     engine::Ops ops;
     database_.execute(command, words, context, reply, ops);
     while (database_.garbage_bytes() > 0 && database_.free_some(kFreedAtOnce)) continue;
@@ -45,6 +60,7 @@ class LocalServer {
  private:
   const Millis now_;
   engine::Database database_{{}};
+  LocalScriptHost scripts_;
   SeededRandom random_{1};  // the same files must give the same keys in the same order, so that an import can resume
   uint8_t db_ = 0;
   std::string reply_;
@@ -76,7 +92,7 @@ Result<InputFile> replay_locally(const ImportPlan& plan, const ImportChecks& che
       return refusal;
     };
     const Status read = read_planned(file, take_record, [&](std::span<const std::string_view> words) {
-      const Result<LoggedCommand> command = classify_logged(words);
+      const Result<LoggedCommand> command = classify_logged(words, file.scripts());
       const Status added = command ? commands.add(*command, words) : command.status();
       return added.ok() ? refusal : added;
     });

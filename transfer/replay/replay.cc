@@ -8,6 +8,7 @@
 #include "base/utf8.h"
 #include "console/progress_display.h"
 #include "io/real_clock.h"
+#include "transfer/replay/record_writer.h"
 
 namespace chainring::transfer {
 namespace {
@@ -16,63 +17,29 @@ constexpr Micros kWatchEvery = kMicrosPerSecond;
 constexpr uint64_t kStepsBetweenClockReads = 256;
 constexpr size_t kLocksPerBatch = 1024;
 
-// Makes the record of a key from the replies to DUMP and PEXPIRETIME.
-Status read_dumped(const protocol::ReplyValue& dump, const protocol::ReplyValue& deadline, engine::RdbRecord& record) {
-  record.kind = engine::RdbRecord::Kind::key;
-  record.deadline = deadline.integer < 0 ? engine::kNoDeadline : deadline.integer;
-  record.payload = dump.text;
-  if (engine::verify_payload(record.payload).ok() &&
-      engine::read_payload(record.payload, engine::kStringBytesMax, record.value) == engine::RdbFault::none) {
-    return {};
-  }
-  return {ErrorCode::corrupt, concat("the router sent an invalid value for ", quoted_name(record.key))};
-}
-
 // Removes the stand-ins of these locks from the selected database, and returns the records of those that existed.
 Result<std::vector<engine::RdbRecord>> take_stand_ins(client::RedisClient& router,
                                                       std::span<const std::string_view> locks) {
   constexpr std::array<std::string_view, 3> kCommands = {"DUMP", "PEXPIRETIME", "UNLINK"};
-  std::vector<protocol::ReplyValue> replies;
-  Pipeline pipeline(router, [&](std::string_view reply) -> Status {
-    protocol::ReplyValue& value = replies.emplace_back();
-    const bool parsed = protocol::parse_reply(reply, value).state == protocol::ReplyExtent::State::ready;
-    if (parsed && value.kind != protocol::ReplyValue::Kind::error) return {};
-    return {ErrorCode::unavailable, concat("cannot copy the locks: ", printable(value.text))};
-  });
+  Requests requests;
   for (const std::string_view lock : locks) {
-    const std::string stand_in = LockStandIns::name_for(lock);
-    for (const std::string_view command : kCommands) pipeline.add(std::array<std::string_view, 2>{command, stand_in});
+    for (const std::string_view command : kCommands)
+      requests.push_back({std::string(command), LockStandIns::name_for(lock)});
   }
-  if (!pipeline.drain().ok()) return pipeline.status();
+  const Result<std::vector<protocol::ReplyValue>> replies = ask_for_locks(router, requests);
+  if (!replies) return replies.status();
   std::vector<engine::RdbRecord> records;
   for (size_t i = 0; i < locks.size(); ++i) {
-    const protocol::ReplyValue& dump = replies[kCommands.size() * i];
+    const protocol::ReplyValue& dump = (*replies)[kCommands.size() * i];
     if (dump.kind == protocol::ReplyValue::Kind::null) continue;
     engine::RdbRecord& record = records.emplace_back();
     record.key = locks[i];
-    if (Status read = read_dumped(dump, replies[kCommands.size() * i + 1], record); !read.ok()) return read;
+    const Millis deadline = (*replies)[kCommands.size() * i + 1].integer;
+    Status read = read_dumped(dump.text, deadline < 0 ? engine::kNoDeadline : deadline, record);
+    if (!read.ok()) return read;
   }
   return records;
 }
-
-// Writes RDB records. The connection must have database 0 before, and has it again after the record of the kind `end`.
-class RecordWriter {
- public:
-  RecordWriter(client::RedisClient& router, ImportOptions options, ImportTotals& totals)
-      : pipeline_(router, [this](std::string_view reply) { return requests_.on_reply(reply); }),
-        requests_(std::move(options), totals,
-                  [this](std::span<const std::string_view> words) { pipeline_.add(words); }) {}
-
-  Status add(const engine::RdbRecord& record, const ImportFile& file) {
-    requests_.add(record, file);
-    return record.kind == engine::RdbRecord::Kind::end ? drain() : pipeline_.status();
-  }
-  Status drain() { return pipeline_.drain(); }
-
- private:
-  Pipeline pipeline_;
-  ImportRequests requests_;
-};
 
 }  // namespace
 
@@ -156,12 +123,12 @@ Status Replay::load(const ImportFile& file) {
   };
   return read_planned(file, take_record, [&](std::span<const std::string_view> words) {
     show_progress();
-    return add(words);
+    return add(words, file.scripts());
   });
 }
 
-Status Replay::add(std::span<const std::string_view> words) {
-  const Result<LoggedCommand> command = classify_logged(words);
+Status Replay::add(std::span<const std::string_view> words, Scripts scripts) {
+  const Result<LoggedCommand> command = classify_logged(words, scripts);
   return command ? add(*command, words) : command.status();
 }
 

@@ -35,7 +35,7 @@ class Replay {
   // Empties the cluster if `flush` is set, holds expiry, and writes the contents of the files.
   [[nodiscard]] Status begin(const ImportPlan& plan, bool flush);
   // Sends one more command, usually without waiting for its reply.
-  [[nodiscard]] Status add(std::span<const std::string_view> words);
+  [[nodiscard]] Status add(std::span<const std::string_view> words, Scripts scripts = Scripts::refused);
   [[nodiscard]] Status add(const LoggedCommand& command,
                            std::span<const std::string_view> words);  // classified already
   // Waits until all commands are answered. Call it at least every few seconds while there is nothing to add.

@@ -66,7 +66,8 @@ Status OldServer::examine() {
   if (info.status().is(ErrorKind::no_permission, ErrorKind::unknown_command)) return {};
   if (!info) return with_tls_advice(info.status());
   info_ = info->text;
-  if (!told("chainring_role").empty()) return not_followed("it is a Chainring process; use chainring export");
+  if (is_chainring() && told("chainring_role") != "router")
+    return not_followed("it is a process of Chainring, but no router; give --from a router");
   if (!told("sentinel_masters").empty()) return not_followed("it is a Sentinel; give --from the master or a replica");
   return {};
 }

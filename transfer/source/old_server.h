@@ -36,7 +36,8 @@ class OldServer {
   [[nodiscard]] Status examine();
   // A field of that INFO, or an empty text.
   [[nodiscard]] std::string told(std::string_view name) const { return client::info_field(info_, name); }
-  // Both are false if the server has not told.
+  // These are false if the server has not told.
+  [[nodiscard]] bool is_chainring() const { return !told("chainring_role").empty(); }
   [[nodiscard]] bool is_replica() const { return told("role") == "slave"; }
   [[nodiscard]] bool is_before_redis_7() const { return major_version().value_or(7) < 7; }
   // Whether a password was given although the server has none.

@@ -5,12 +5,13 @@
 #include <charconv>
 #include <optional>
 
+#include "base/settings/typed_list.h"
 #include "base/text.h"
 
 namespace chainring::transfer {
 namespace {
 
-constexpr uint16_t kRedisPort = 6379;
+constexpr uint16_t kRedisPort = 6379, kChainringPort = 7379;
 
 Status invalid_url(std::string_view why) { return {ErrorCode::invalid_argument, concat("--from: ", why)}; }
 
@@ -47,7 +48,6 @@ Status parse_host_and_port(std::string_view text, client::RedisEndpoint& server)
   const size_t host_end = is_ipv6 ? text.find(']') + 1 : std::min(text.find(':'), text.size());
   server.host = is_ipv6 ? text.substr(1, host_end - 2) : text.substr(0, host_end);
   if (!is_valid_host(server.host)) return invalid_url("the URL has no valid host");
-  server.port = kRedisPort;
   if (host_end == text.size()) return {};
   const uint64_t port = text[host_end] == ':' ? parse_uint(text.substr(host_end + 1)).value_or(0) : 0;
   if (port == 0 || port > UINT16_MAX) return invalid_url("the URL has no valid port");
@@ -59,7 +59,7 @@ Status parse_host_and_port(std::string_view text, client::RedisEndpoint& server)
 
 Result<client::RedisEndpoint> parse_server_url(std::string_view url, const std::string& user,
                                                const std::string& password) {
-  client::RedisEndpoint server{"", 0, password, 0, user};
+  client::RedisEndpoint server{"", kRedisPort, password, 0, user};
   server.tls.enabled = url.starts_with("rediss://") || url.starts_with("valkeys://");
   if (!server.tls.enabled && !url.starts_with("redis://") && !url.starts_with("valkey://")) {
     return invalid_url("the URL must have the form redis://[[user]:password@]host[:port], or rediss://... for TLS");
@@ -75,6 +75,22 @@ Result<client::RedisEndpoint> parse_server_url(std::string_view url, const std::
   }
   if (Status parsed = parse_host_and_port(url, server); !parsed.ok()) return parsed;
   return server;
+}
+
+Result<std::vector<client::RedisEndpoint>> parse_cluster_url(std::string_view url, client::RedisEndpoint login) {
+  const Status invalid(ErrorCode::invalid_argument,
+                       "the URL of a cluster must have the form redis://host[:port],host..., or rediss://... for TLS");
+  login.tls.enabled = url.starts_with("rediss://");
+  if (!login.tls.enabled && !url.starts_with("redis://")) return invalid;
+  if (!login.tls.enabled) login.tls = {};
+  login.port = kChainringPort;
+  if (url.ends_with('/') && !url.ends_with("//")) url.remove_suffix(1);
+  std::vector<client::RedisEndpoint> routers;
+  for (const std::string_view host : split_exactly(url.substr(url.find("://") + 3), ',')) {
+    if (!parse_host_and_port(trimmed(host), routers.emplace_back(login)).ok()) return invalid;
+  }
+  if (routers.empty()) return invalid;
+  return routers;
 }
 
 bool is_valid_host(std::string_view host) {

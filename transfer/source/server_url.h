@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "client/redis_client.h"
 
@@ -17,6 +18,11 @@ inline constexpr char kFromPasswordVariable[] = "CHAINRING_FROM_PASSWORD";
 // No error quotes the URL, because it may hold a password.
 [[nodiscard]] Result<client::RedisEndpoint> parse_server_url(std::string_view url, const std::string& user,
                                                              const std::string& password);
+
+// Parses the setting standby-of: "redis://host[:port],host...", or the same with rediss://. The default port is that of
+// a router. Each endpoint gets the login and the certificates of `login`.
+[[nodiscard]] Result<std::vector<client::RedisEndpoint>> parse_cluster_url(std::string_view url,
+                                                                           client::RedisEndpoint login);
 
 // Whether it has only the characters of names and addresses, which are safe in a shell.
 [[nodiscard]] bool is_valid_host(std::string_view host);

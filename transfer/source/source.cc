@@ -55,7 +55,7 @@ Result<Source> Source::find(const client::RedisEndpoint& named) {
   if (Status usable = server.examine(); !usable.ok()) return server.fault(usable);
   if (server.ignores_password()) import_warns("the old server has no password, so the given one was not checked");
   Source source;
-  if (!is_cluster_node(server)) {
+  if (server.is_chainring() || !is_cluster_node(server)) {
     source.servers_.push_back(std::move(server));
     return source;
   }
