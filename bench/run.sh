@@ -107,6 +107,8 @@ if [[ ${1:-} == count && -z ${COPIED_BYTES_LIBRARY:-} ]]; then
   export COPIED_BYTES_LIBRARY=$PWD/build/release/bench/load/libcopied_bytes.so
 fi
 case ${1:-} in
-  count | nodes | reads | disk | backup | persistence | durable | standby | move_keys) exec python3 "bench/$1.py" "${@:2}" ;;
+  count | nodes | reads | disk | backup | persistence | durable | standby | move_keys)
+    exec python3 "bench/$1.py" "${@:2}"
+    ;;
 esac
 exec python3 bench/speed.py "$@"

@@ -1,4 +1,5 @@
-// The deadlines of hash fields as ops, for Snapshot::Piece::deadline_ops.
+// The deadlines of hash fields as ops, for Snapshot::Piece::deadline_ops. engine/hash/snapshot_deadlines.cc has the
+// definitions, because they know how hashes are stored.
 //
 // Thread-safety: none.
 #pragma once

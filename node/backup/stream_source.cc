@@ -39,8 +39,14 @@ void StreamSource::follow_settings() {
 void StreamSource::work() {
   follow_settings();
   if (!stream_.is_on()) return;
-  const bool has_new_map = closing_.version != view_.table.version();
-  if (has_new_map || (closing_.is_done && closing_.number != view_.cut.number())) begin_closing();
+  if (closing_.version != view_.table.version()) begin_closing();
+  continue_closing();
+  if (!closing_.is_done || closing_.number == view_.cut.number()) return;
+  begin_closing();
+  continue_closing();
+}
+
+void StreamSource::continue_closing() {
   if (closing_.is_done) return;
   std::erase_if(closing_.unaware, [this](MemberId member) {
     static_cast<void>(links_.link_to(member));  // the number comes on any link

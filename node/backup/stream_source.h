@@ -47,6 +47,7 @@ class StreamSource {
   void follow_settings();
   void follow_slots();
   void begin_closing();
+  void continue_closing();
   [[nodiscard]] bool has_settled(Open& open);
   void finish_closing();
   template <class Visit>

@@ -8,6 +8,7 @@
 #include "protocol/wire/lock_messages.h"
 #include "protocol/wire/messages.h"
 #include "protocol/wire/router_messages.h"
+#include "protocol/wire/stream_messages.h"
 #include "protocol/wire/transaction_messages.h"
 #include "tests/fuzz/targets.h"
 
@@ -146,6 +147,10 @@ void check_payload(protocol::FrameType type, std::string_view payload) {
       return check_message<protocol::StepTime>(payload);
     case backup_request:
       return check_message<protocol::BackupRequest>(payload);
+    case stream_request:
+      return check_message<protocol::StreamRequest>(payload);
+    case stream_reply:
+      return check_message<protocol::StreamReply>(payload);
     case backup_reply:
       return check_message<protocol::BackupReply>(payload);
     case trace_query:
