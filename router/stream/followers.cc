@@ -66,6 +66,18 @@ class FollowerSink final : public ExportSink {
   engine::OpCommands commands_;
 };
 
+// The name of a Redis' stream begins with this word, and with those digits of the stream's history that change.
+constexpr std::string_view kStreamNameMark = "c4a171";
+// Redis logs an error with this code, and tries again.
+constexpr std::string_view kOtherHistory =
+    "NOMASTERLINK this cluster has lost data or is another one, so the replica keeps its keys; to give them up, send "
+    "it "
+    "REPLICAOF NO ONE, and then REPLICAOF again";
+
+std::string redis_name_prefix(std::string_view stream) {
+  return concat(kStreamNameMark, stream.substr(8, 8), stream.substr(20, protocol::kStreamHistoryDigits - 20));
+}
+
 bool is_connected(const std::shared_ptr<Follower>& follower) { return follower->end.ok(); }
 
 }  // namespace
@@ -121,10 +133,14 @@ void Followers::follow(const session::ClientRequest& request, Micros deadline, c
   }
   const auto follower = std::make_shared<Follower>(
       Follower{client, std::move(address), said.speaks_cuts, protocol::stream_id(services.table.message())});
+  const std::string prefix = redis_name_prefix(follower->stream);
+  if (!said.speaks_cuts && request.args[1].starts_with(kStreamNameMark) && !request.args[1].starts_with(prefix)) {
+    return clients_.complete(request.ticket, protocol::error_reply(kOtherHistory));  // [standby-kept]
+  }
   std::function<void()> send_snapshot;
   if (!continues(*follower, request.args[1], request.args[2])) {
     follower->offsets = {};
-    follower->name = said.speaks_cuts ? follower->stream : draw_hex_id(services.random);
+    follower->name = said.speaks_cuts ? follower->stream : prefix + draw_hex_id(services.random).substr(prefix.size());
     send_snapshot = [this, follower, deadline] {
       session::ClientRequest nobody;
       nobody.command = &protocol::command(protocol::CommandId::psync);

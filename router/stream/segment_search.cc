@@ -74,8 +74,9 @@ Result<std::optional<FoundSegment>> SegmentSearch::work(Micros now, Micros patie
   if ((lacking & ~covered).none()) {
     lacking_since_.reset();
   } else if (lacking_since_ = lacking_since_.value_or(now); now >= *lacking_since_ + patience) {
-    return Status(ErrorCode::not_found,
-                  "the nodes do not have the changes that it needs next; stream-backlog may be too small");
+    return Status(
+        ErrorCode::not_found,
+        "the nodes do not have the changes that it needs next; stream-backlog, or their free memory, may be too small");
   }
   if (now >= next_work()) ask(now);
   return std::optional<FoundSegment>();

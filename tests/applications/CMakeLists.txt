@@ -19,3 +19,9 @@ set_tests_properties("applications: bad days" PROPERTIES TIMEOUT 600 RUN_SERIAL 
   ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;NODE_PATH=${PROJECT_SOURCE_DIR}/build/clients/node_modules;\
 PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster:${PROJECT_SOURCE_DIR}/tests/torture")
 chainring_test_needs("applications: bad days" EXTENDED PACKAGES iproute2 iptables)
+
+add_test(NAME "applications: journey" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/journey_test.py)
+set_tests_properties("applications: journey" PROPERTIES TIMEOUT 600 COST 30 FIXTURES_REQUIRED client_libraries
+  ENVIRONMENT "CHAINRING_BINARY=$<TARGET_FILE:chainring>;NODE_PATH=${PROJECT_SOURCE_DIR}/build/clients/node_modules;\
+PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")
+chainring_test_needs("applications: journey" EXTENDED)

@@ -1,4 +1,6 @@
-"""`chainring export --follow`, restores from its folder, and `chainring import --from` a Chainring."""
+"""`chainring export --follow`, restores from its folder, and `chainring import --from` a Chainring.
+
+[any-moment] [files-resume] [loss-kept]"""
 
 import re
 import signal

@@ -1,4 +1,6 @@
-"""A standby cluster, `chainring promote` and `chainring demote`."""
+"""A standby cluster, `chainring promote` and `chainring demote`.
+
+[standby-once] [standby-spools] [standby-exact] [standby-shared] [switch-loses-nothing] [old-site-follows]"""
 
 import contextlib
 import os
@@ -8,7 +10,7 @@ import unittest
 
 from certificates import Authority
 from following import BACKLOG, NOTE, SMALL, FollowingCase, answer, note_of
-from harness import Client, RedisError, RedisServer, wait_for
+from harness import Client, RedisError, RedisServer, free_base_port, wait_for
 from host_test import THREE, Hosts, address
 
 
@@ -74,6 +76,32 @@ class Switch(Sites):
         self.check_teller(teller, self.source)
         self.assertEqual(self.full_copies(), 1)
 
+    def test_a_full_source_can_be_left(self):
+        self.begin("--maxmemory", "20mb", "--maxmemory-policy", "noeviction")
+        with self.source.client() as client:
+            client.pipeline([("SET", number, os.urandom(100_000)) for number in range(30)])
+            self.catch_up(self.source, self.standby)
+            client.call("CONFIG", "SET", "maxmemory", "3mb")
+            wait_for("OOM", lambda: answer(self.source, "SET", "more", 1) is None)
+        self.assertIn("no memory for following", self.succeeds(self.standby, "promote"))
+        self.assertEqual(answer(self.standby, "SET", "late", 1), "OK")
+        self.assertEqual(len(answer(self.standby, "GET", 29)), 100_000)
+        self.check_refuses_writes(self.source)
+
+    def test_redis_keeps_its_keys_until_an_operator_accepts_another_source(self):
+        """[standby-kept]"""
+        first, second = self.cluster(*SMALL, *BACKLOG), self.cluster(*SMALL, *BACKLOG)
+        answer(first, "SET", "key", "first")
+        log = self.scratch / "redis.log"
+        with RedisServer("--replicaof", "127.0.0.1", str(first.port), "--logfile", str(log)) as redis:
+            with Client(redis.port) as client:
+                wait_for("the copy", lambda: client.pipeline([("GET", "key")]) == [b"first"])
+                client.call("REPLICAOF", "127.0.0.1", second.port)
+                wait_for("the refusal", lambda: "keeps its keys" in log.read_text())
+                self.assertEqual(client.call("GET", "key"), b"first")
+                client.pipeline([("REPLICAOF", "NO", "ONE"), ("REPLICAOF", "127.0.0.1", second.port)])
+                wait_for("the second copy", lambda: client.pipeline([("GET", "key")]) == [None])
+
     def test_demote_waits_for_redis_and_promote_undoes_it(self):
         source = self.cluster(*SMALL, *BACKLOG)
         with RedisServer("--replicaof", "127.0.0.1", str(source.port)) as redis, Client(redis.port) as client:
@@ -96,6 +124,20 @@ class Following(Sites):
         self.assertEqual(answer(self.standby, "KEYS", "*", db=1), [b"b"])
         self.assertEqual(answer(self.standby, "MGET", "a", "b", "c", "early"), [None, None, b"3", None])
         self.assertEqual(self.full_copies(), 1)
+
+    def test_the_value_of_a_file_becomes_that_of_the_cluster_and_tokens_rise_at_once(self):
+        """[standby-shared] [tokens-go-on]"""
+        source = self.cluster(*SMALL, *BACKLOG)
+        standby = self.cluster(*SMALL, "--standby-of", url_of(source))
+        self.follow(standby, "spool")
+        self.catch_up(source, standby)
+        self.assertIn("standby-of", str(standby.status()["settings"]))
+        self.assertGreater(answer(standby, "RING", "TOKENS"), answer(source, "RING", "TOKENS"))
+
+    def test_a_standby_that_never_reaches_its_source_falls_behind(self):
+        standby = self.cluster(*SMALL, "--standby-of", f"redis://127.0.0.1:{free_base_port()}")
+        self.follow(standby, "spool")
+        wait_for("a lag", lambda: standby.status()["standby"]["lag_ms"] > 0, every=0.2)
 
     def interrupt_large_segment(self):
         """Ends the follower and the source between two parts. Returns the length that the key `long` must get."""
@@ -236,4 +278,4 @@ class OnHosts(FollowingCase, Hosts):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(failfast=True)

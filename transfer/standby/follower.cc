@@ -103,6 +103,10 @@ class StandbyFollower {
     cut_ = note->place.cut;
     if (std::exchange(seen_, *note) != *note) seen_at_ = io::read_mono();
     folder_.remove_unneeded(*note);
+    if (note->token_bound > raised_above_) {  // also for an operator who opens the cluster by CONFIG SET [tokens-go-on]
+      if (Status raised = cluster_->raise_tokens(note->token_bound); !raised.ok()) return raised;
+      raised_above_ = note->token_bound;
+    }
     StandbyWriter writer(*cluster_, folder_, *note, [this] { return goes_on(); });
     const Status status = advance(writer);
     cut_ = writer.note().place.cut;
@@ -293,7 +297,8 @@ class StandbyFollower {
   std::optional<ImportTarget> cluster_;
   std::string own_history_;
   uint64_t cut_ = 0;
-  StandbyNote seen_;  // it has been the note since seen_at_
+  uint64_t raised_above_ = 0;  // the fencing tokens
+  StandbyNote seen_;           // it has been the note since seen_at_
   Micros seen_at_ = 0;
   uint64_t weight_max_ = StandbyWriter::kTransactionWeightMax;
   bool has_diverged_ = false;  // and the note does not say so yet

@@ -182,14 +182,19 @@ class Promotion {
     const Result<uint64_t> locks = take_over();
     if (!locks) return roll_back(locks.status(), before->empty());
     Status status = turn_source_round();
-    if (status.ok()) status = open();
+    const bool is_source_full = status.is(ErrorKind::out_of_memory);  // it stays closed, and follows nobody
+    if (status.ok() || is_source_full) status = open();
     if (!status.ok())
       return {status.code(), concat(status.message(), "\nboth sites may REFUSE WRITES; run this command again")};
     static_cast<void>(old_->run({"LOCK", "FLUSH"}));  // its next promotion would delete them too
     console::print_now(concat("promoted with every write and ", quantity_text(*locks, "lock"), " after a pause of ",
                               (opened_at_ - closed_at) / kMicrosPerMilli,
-                              " ms; point the clients at this cluster now\n", "the old site is a standby of ", own_url_,
-                              '\n'));
+                              " ms; point the clients at this cluster now\n"));
+    console::print_now(
+        is_source_full ? concat("the old site refuses writes, but has no memory for following; raise its maxmemory, "
+                                "set its standby-of to ",
+                                own_url_, ", and run `chainring standby accept` there\n")
+                       : concat("the old site is a standby of ", own_url_, '\n'));
     return {};
   }
 
@@ -306,6 +311,7 @@ class Promotion {
     if (!bound) return bound.status();
     next.token_bound = static_cast<uint64_t>(bound->integer);
     Status status = replace_note(old_->router(), *before, next);
+    if (status.is(ErrorKind::out_of_memory)) return status;
     if (status.ok()) status = set_standby_of(old_->router(), own_url_);
     if (!status.ok()) return at_source(old_router_, status);
     if (!first_own_cut_)

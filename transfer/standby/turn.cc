@@ -55,6 +55,7 @@ void FollowerTurn::report(std::string state, uint64_t cut, std::string text) {
   has_news_ = has_news_ || state != state_;
   state_ = std::move(state);
   cut_ = cut;
+  if (cut != 0 || lacks_cut_since_ == 0) lacks_cut_since_ = cut == 0 ? io::read_clocks().wall : 0;
   text_ = std::move(text);
   if (has_news_) woken_.notify_all();
 }
@@ -129,7 +130,9 @@ Status FollowerTurn::acquire() {
   holds_lock_ = granted->kind != client::RedisReply::Kind::nil;
   std::unique_lock lock(mutex_);
   view_.is_ours = holds_lock_ && io::read_mono() >= aside_until_;
-  const Millis lag = cut_ == 0 ? -1 : std::max<Millis>(io::read_clocks().wall - time_of_cut(cut_), 0);
+  // A standby that has never reached its source falls behind too, so that an alert fires.
+  const Millis since = cut_ == 0 ? lacks_cut_since_ : time_of_cut(cut_);
+  const Millis lag = since == 0 ? -1 : std::max<Millis>(io::read_clocks().wall - since, 0);
   const std::vector<std::string> words = {"REPLCONF",  "standby-state", state_, "standby-lag",
                                           concat(lag), "standby-note",  text_};
   lock.unlock();

@@ -53,6 +53,7 @@ class FollowerTurn {
   View view_;
   std::string state_ = "connecting", text_;
   uint64_t cut_ = 0;
+  Millis lacks_cut_since_ = 0;  // of day; 0 while it has one, or has not reported yet
   Micros aside_until_ = 0;
   bool has_news_ = false;
   bool stopping_ = false;

@@ -43,7 +43,7 @@ void change_timed_hash(Session& session) {
   session.Line(session.random.percent(1) ? concat("rename h", key, " renamed") : lines[session.random.below(4)]);
 }
 
-TEST_CASE("Snapshot: it tells the deadlines of hash fields as they were at the cut") {
+TEST_CASE("Snapshot: it tells the deadlines of hash fields as they were at the cut", "[long-values-stream]") {
   for (uint64_t seed = 0; seed < 6; ++seed) {
     INFO("seed " << seed);
     Session session(seed + 1);

@@ -114,7 +114,7 @@ void follow_random_step(Following& following, const RandomLines& lines) {
   following.line(random.below(1000) == 0 ? "flushdb" : line);
 }
 
-TEST_CASE("OpCommands.add: random commands of each type leave the same keys") {
+TEST_CASE("OpCommands.add: random commands of each type leave the same keys", "[stream-by-cuts]") {
   for (uint64_t seed = 0; seed < 4 * std::size(kRandomLinesOfTypes); ++seed) {
     INFO("seed " << seed);
     const uint64_t round = seed / std::size(kRandomLinesOfTypes);
@@ -131,7 +131,7 @@ std::string numbered(std::string_view head, std::string_view before, std::string
   return line;
 }
 
-TEST_CASE("OpCommands.add: an op may have more elements than Lua can unpack") {
+TEST_CASE("OpCommands.add: an op may have more elements than Lua can unpack", "[stream-by-cuts]") {
   constexpr int kMany = 9000;
   Following following;
   for (const std::string& line :

@@ -86,6 +86,7 @@ bool FollowerClient::read_reply() {
     offered_position_ = parse_uint(line.substr(line.rfind(' ') + 1)).value();
     phase_ = Phase::snapshot;
   } else {
+    if (line.contains("REPLICAOF NO ONE")) name_ = "?";  // as its operator would do
     hang_up(0);
   }
   return true;

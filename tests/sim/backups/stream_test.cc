@@ -32,7 +32,8 @@ class StreamScene : public MoveScene {
   FollowerClient& follower;
 };
 
-TEST_CASE("Stream: a transaction that spans the end of a cut arrives in one segment", "[decision-dates]") {
+TEST_CASE("Stream: a transaction that spans the end of a cut arrives in one segment",
+          "[decision-dates][stream-by-cuts]") {
   StreamScene scene;
   size_t states = 0;
   scene.follower.on_state = [&](protocol::Cut) {
