@@ -153,7 +153,7 @@ bool StreamBacklog::may_join(Slot slot) const {
 void StreamBacklog::describe(Cut cut, protocol::StreamReply& reply) const {
   const auto later = segments_.upper_bound(cut);
   reply.next = later == segments_.end() ? protocol::kNoCut : later->first;
-  for (Slot slot = 0; slot < slots_.size(); ++slot) {
+  for (Slot slot = 0; slot < static_cast<Slot>(slots_.size()); ++slot) {
     if (closed_below(slot) <= cut || !keeps(slot, cut)) continue;
     protocol::append_run(reply.closed, protocol::SlotRange{slot, slot});
     reply.next = std::min(reply.next, closed_below(slot));

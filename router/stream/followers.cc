@@ -14,7 +14,7 @@ namespace {
 // Sends the snapshot as ClientSink does, but names the stream before it, and leaves the connection open.
 class FollowerSink final : public ExportSink {
  public:
-  FollowerSink(session::Clients& clients, std::shared_ptr<Follower> follower, std::string mark)
+  FollowerSink(session::Clients& clients, std::shared_ptr<Follower> follower, const std::string& mark)
       : clients_(clients), follower_(std::move(follower)), mark_(mark), file_(clients, follower_->client, mark) {}
 
   [[nodiscard]] std::string name() const override { return concat("the follower ", follower_->address); }

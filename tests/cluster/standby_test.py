@@ -132,7 +132,7 @@ class Following(Sites):
         self.follow(standby, "spool")
         self.catch_up(source, standby)
         self.assertIn("standby-of", str(standby.status()["settings"]))
-        self.assertGreater(answer(standby, "RING", "TOKENS"), answer(source, "RING", "TOKENS"))
+        wait_for("higher tokens", lambda: answer(standby, "RING", "TOKENS") > answer(source, "RING", "TOKENS"))
 
     def test_a_standby_that_never_reaches_its_source_falls_behind(self):
         standby = self.cluster(*SMALL, "--standby-of", f"redis://127.0.0.1:{free_base_port()}")

@@ -36,7 +36,7 @@ Result<FollowerList> followers_of(client::RedisClient& router) {
 Result<FollowerList> await_followers(client::RedisClient& router, size_t count, uint64_t end, Micros patience) {
   console::Interrupts interrupts;
   for (const Micros until = io::read_mono() + patience;;) {
-    const Result<FollowerList> followers = followers_of(router);
+    Result<FollowerList> followers = followers_of(router);
     if (!followers && followers.status().code() != ErrorCode::unavailable) return followers;
     std::string why(followers.status().message());
     if (followers) {

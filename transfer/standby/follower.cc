@@ -103,15 +103,19 @@ class StandbyFollower {
     cut_ = note->place.cut;
     if (std::exchange(seen_, *note) != *note) seen_at_ = io::read_mono();
     folder_.remove_unneeded(*note);
-    if (note->token_bound > raised_above_) {  // also for an operator who opens the cluster by CONFIG SET [tokens-go-on]
-      if (Status raised = cluster_->raise_tokens(note->token_bound); !raised.ok()) return raised;
-      raised_above_ = note->token_bound;
-    }
     StandbyWriter writer(*cluster_, folder_, *note, [this] { return goes_on(); });
     const Status status = advance(writer);
     cut_ = writer.note().place.cut;
     if (status.is(ErrorKind::out_of_memory)) weight_max_ = std::max(weight_max_ / 2, kJoinedWeightMax);
-    return status;
+    return status.ok() ? raise_tokens(writer.note().token_bound) : status;
+  }
+
+  // The tokens are then high enough also for an operator who opens the cluster by CONFIG SET [tokens-go-on].
+  Status raise_tokens(uint64_t bound) {
+    if (bound <= raised_above_) return {};
+    Status raised = cluster_->raise_tokens(bound);
+    if (raised.ok()) raised_above_ = bound;
+    return raised;
   }
 
   // The segments that have come stay, so a failover of this cluster does not disturb the link.

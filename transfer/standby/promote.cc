@@ -79,7 +79,7 @@ class Promotion {
   // Waits until the follower has finished its file, and until `is_reached` holds.
   Status await(const std::function<bool()>& is_reached) {
     for (const Micros until = io::read_mono() + kNoteWaitMax;;) {
-      const Status read = look();
+      Status read = look();
       if (read.ok() && !note_.is_unfinished() && is_reached()) return {};
       if (!read.ok() && (read.code() != ErrorCode::unavailable || io::read_mono() >= until)) return read;
       if (io::read_mono() >= until)
@@ -273,7 +273,7 @@ class Promotion {
     Status status = stop_follower([&] { return has_reached({source_id_, *end}); });
     if (status.ok()) status = here_.raise_tokens(note_.token_bound);
     if (status.ok()) status = here_.run({"LOCK", "FLUSH"});
-    const Result<uint64_t> locks = status.ok() ? copy_locks(*old_, here_) : status;
+    Result<uint64_t> locks = status.ok() ? copy_locks(*old_, here_) : status;
     if (!locks) return locks;
     if (names_source(own_url_)) first_own_cut_ = find_first_own_cut();
     const Result<std::string> flag = setting_at(old_->router(), "standby-of");

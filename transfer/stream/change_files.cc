@@ -148,12 +148,13 @@ Status ChangeFiles::sync() { return std::exchange(is_synced_, true) ? Status() :
 
 Status ChangeFiles::begin_base() {
   Result<std::unique_ptr<DiskFile>> file = create_with(*disk_, kUnfinishedBaseName, "");
-  if (file) base_ = *std::move(file);
-  return file.status();
+  if (!file) return file.status();
+  base_ = *std::move(file);
+  return {};
 }
 
 Status ChangeFiles::append_to_base(std::string_view bytes) {
-  const Status appended = base_->append(bytes);
+  Status appended = base_->append(bytes);
   unsynced_base_bytes_ += bytes.size();
   if (!appended.ok() || unsynced_base_bytes_ < kUnsyncedBaseBytesMax) return appended;
   unsynced_base_bytes_ = 0;
@@ -184,7 +185,7 @@ Status ChangeFiles::finish_base(const CutPlace& place, Millis made_at) {
 }
 
 Result<std::string> ChangeFiles::history_of_period(Millis began) const {
-  const Result<std::string> head = disk_->read_part(changes_name(began), 0, kChangesHeadBytes);
+  Result<std::string> head = disk_->read_part(changes_name(began), 0, kChangesHeadBytes);
   if (!head) return head;
   return history_of(CutLine::parse(std::string_view(*head).substr(head->find('\n') + 1)).value_or(CutLine()).place.id);
 }

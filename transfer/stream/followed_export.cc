@@ -120,7 +120,7 @@ class FollowedExport {
     if (!on_disk(files_.remove_before(time - command_.retention)).ok()) return disk_fault_;
     if (now < base_at_ || (!files_.has_low_tokens() && time < files_.began() + command_.retention / 2)) return {};
     Result<StreamLink> link = open_link({});
-    const Status stored = link ? begin_period(*std::move(link)) : link.status();
+    Status stored = link ? begin_period(*std::move(link)) : link.status();
     if (stored.ok() || !link_ || !disk_fault_.ok() || !interrupts_.wait(0)) return stored;
     console::print_error("export", concat("warning: the next base is put off: ", stored.message()));
     base_at_ = io::read_mono() + kNextBaseAttemptAfter;
@@ -130,7 +130,7 @@ class FollowedExport {
   Status begin_period(StreamLink link) {
     const Millis made_at = link.source_time();
     if (!on_disk(files_.begin_base()).ok()) return disk_fault_;
-    const Status received = link.receive_snapshot([this](std::string_view bytes) {
+    Status received = link.receive_snapshot([this](std::string_view bytes) {
       return on_disk(files_.append_to_base(bytes)).ok() ? goes_on() : disk_fault_;
     });
     if (!received.ok()) {

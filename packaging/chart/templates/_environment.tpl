@@ -69,7 +69,7 @@ Nothing here may depend on the number of nodes or routers, or scaling would rest
 {{- range $settings := list $values.settings $own.settings -}}
   {{- range $name, $value := $settings -}}
     {{- $variable := printf "CHAINRING_%s" ($name | upper | replace "-" "_") -}}
-    {{- if regexMatch "^(requirepass|peer-secret|tls-key-file-pass)" $name -}}
+    {{- if regexMatch "^(requirepass|masterauth|peer-secret|tls-key-file-pass)" $name -}}
       {{- fail (printf "The setting %s is a secret, and must not be a value. Use auth.existingSecret." $name) -}}
     {{- end -}}
     {{- if or (hasKey $fixed $variable) (hasKey $fields $variable) (hasSuffix "appendonly" $name) -}}

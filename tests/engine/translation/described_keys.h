@@ -7,6 +7,8 @@
 #include "base/text.h"
 #include "engine/database.h"
 #include "engine/keyspace/key_store.h"
+#include "engine/script/catalogue.h"
+#include "engine/script/host.h"
 #include "engine/stream/stream.h"
 
 namespace chainring::engine {
