@@ -180,6 +180,23 @@ bool keys_moved_between(const Notebook& notebook, Micros from, Micros until) {
   return era % 2 == 1 || era != era_at(until);
 }
 
+int64_t slots_of_busiest_head(const std::vector<protocol::TableRange>& ranges) {
+  std::map<MemberId, int64_t> slots;
+  int64_t most = 0;
+  for (const protocol::TableRange& range : ranges) {
+    if (!range.chain.empty()) most = std::max(most, slots[range.chain.front()] += range.last - range.first + 1);
+  }
+  return most;
+}
+
+// A head records about 200 slots for each commit, so that other writes find little ahead of them. The head with the
+// most slots thus sets the time. kFlushTransactionMost is for a third of the slots, and the operator may give it more.
+Micros flush_transaction_most(const Notebook& notebook, Micros time) {
+  constexpr int64_t kThird = kSlotCount / 3;
+  return kFlushTransactionMost * std::max(kThird, std::prev(notebook.busiest_head_from.upper_bound(time))->second) /
+         kThird;
+}
+
 Micros last_placement_before(const Notebook& notebook, Micros time) {
   const auto later = std::ranges::lower_bound(notebook.placed_anew_at, time);
   return later == notebook.placed_anew_at.begin() ? 0 : *std::prev(later);
@@ -270,6 +287,7 @@ void Cluster::note_map(const node::Node& node) {
   const bool has_new_chains = std::exchange(notebook_.newest_chains, map.ranges) != map.ranges;
   const bool has_new_rules = std::exchange(notebook_.newest_rules, map.rules) != map.rules;
   if (has_new_chains || has_new_rules) notebook_.placed_anew_at.push_back(world_time_);
+  if (has_new_chains) notebook_.busiest_head_from[world_time_] = slots_of_busiest_head(map.ranges);
   notebook_.era_from[world_time_] = map.move.era;
   notebook_.rules_change = node.table().placement().changing();
   if (map.ranges.empty()) return;
@@ -622,7 +640,7 @@ void Cluster::judge_waits(RunReport& report) {
     const bool meets_flush_transaction = std::ranges::any_of(notebook_.operations, holds_all_slots);
     Micros allowed = most + (may_meet_a_move ? kFetchWaitMost : 0);
     if (meets_flush_transaction) {
-      allowed += kFlushTransactionMost;
+      allowed += flush_transaction_most(notebook_, ended);
     } else if (is_flush || std::ranges::any_of(notebook_.all_slots_calls, is_ahead)) {
       allowed += kAllSlotsMost;
     }
