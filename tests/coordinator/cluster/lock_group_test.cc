@@ -393,10 +393,9 @@ TEST_CASE("Coordinator: a retry gets its first reply, also when the state would 
   CHECK(ask(kLoad, 1, protocol::kRequestResent) == "0 $1\r\nl\r\n");
   CHECK(ask(kLoad, 2) == "0 -ERR Library 'l' already exists\r\n");
 
-  CHECK(ask("CONFIG SET appendonly yes", 3) == "0 +OK\r\n");
-  CHECK(ask("CONFIG SET appendonly no appendfsync always", 4) == "0 +OK\r\n");
-  CHECK(ask("CONFIG SET appendonly yes", 3, protocol::kRequestResent) == "0 +OK\r\n");
-  CHECK(ask("CONFIG SET appendonly yes", 5).starts_with("0 -ERR CONFIG SET failed"));
+  CHECK(ask("FUNCTION DELETE l", 3) == "0 +OK\r\n");
+  CHECK(ask("FUNCTION DELETE l", 3, protocol::kRequestResent) == "0 +OK\r\n");
+  CHECK(ask("FUNCTION DELETE l", 4).starts_with("0 -ERR Library not found"));
 }
 
 TEST_CASE("Coordinator: a write that says that it may have run is not run again when its sender was forgotten",
