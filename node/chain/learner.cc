@@ -112,11 +112,10 @@ void Learner::for_each_slot(Visit&& visit) const {
   }
 }
 
-// Asks for all slots, even those whose copy is complete: the source may have begun a new copy because of a table that
-// this member has not seen yet.
+// Asks for all slots, and offers all copies, even those that are complete: the source may have begun a new stream
+// because of a table that this member has not seen [copies-outlast-barriers].
 void Learner::send(Outgoing& out) {
   if (!std::exchange(asks_, false)) return;
-  const bool offers_all = std::exchange(offers_all_, false);
   std::vector<std::pair<MemberId, protocol::Learn>> asking;
   for_each_slot([&](Slot slot, const SlotState& state) {
     if (!state.follows() || on_disk_[slot]) return;
@@ -126,7 +125,7 @@ void Learner::send(Outgoing& out) {
     const bool starts_over = std::exchange(learning.starts_over, false);
     const TableVersion since = (has_room() || learning.copied) && !starts_over ? learning.since : 0;
     protocol::append_run(at->second.runs, protocol::LearnRun{slot, slot, learning.epoch, since});
-    if (state.has_copy() && (offers_all || !learning.copied)) at->second.kept.push_back({slot, state.last_position()});
+    if (state.has_copy()) at->second.kept.push_back({slot, state.last_position()});
   });
   for (const auto& [source, learn] : asking) {
     out.add(source, ChainMessage::Way::accepted, protocol::FrameType::learn, learn);

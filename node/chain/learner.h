@@ -35,10 +35,8 @@ class Learner {
   // Whether it has the one slot with all keys, so that the slots which it lacks are empty [full-repairs].
   [[nodiscard]] bool lacks_only_empty_slots() const { return lacks_only_empty_slots_; }
 
-  // Asks the sources for the slots that this member is to learn. Call it with every heartbeat.
+  // Asks the sources for the slots that this member is to learn. Call it with every heartbeat, and on a new link.
   void ask() { asks_ = learns(); }
-  // The same when the link to a source may be new.
-  void ask_on_new_link() { asks_ = offers_all_ = learns(); }
 
   // Sets whether there is memory for the slots that this member is to learn. While there is not enough, the sources are
   // told to wait and the partial copies are deleted, so that copies never bring a member near its limit. Slots in a
@@ -125,7 +123,6 @@ class Learner {
   size_t awaited_slots_ = 0;     // that were incomplete then
   bool learned_due_ = false;
   bool asks_ = false;
-  bool offers_all_ = false;
   bool rescues_ = false;
   bool has_home_ = false;
   bool lacks_only_empty_slots_ = false;

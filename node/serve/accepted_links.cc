@@ -50,7 +50,7 @@ void AcceptedLinks::on_handshake(ConnId conn, std::span<const std::string> said)
   // the new one.
   if (const ConnId old = members_.link_from(peer.who.incarnation); old != kNoConn) drop(old);
   members_.note_accepted(peer.who.incarnation, conn);
-  if (!peer.is_router()) store_.chains().learner().ask_on_new_link();  // the peer may be the source of a copy
+  if (!peer.is_router()) store_.chains().learner().ask();  // the peer may be the source of a copy
   store_.chains().acknowledgements().repeat_reports_to(view_.member_of(peer.who.incarnation));
   if (state_ != protocol::NodeState() && peer.is_router())
     protocol::send_frame(transport_, conn, FrameType::node_state, state_);

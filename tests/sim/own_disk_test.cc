@@ -18,8 +18,7 @@ class OwnDiskScene : public StopScene {
   static constexpr size_t kLongBytes = 20'000;
   static constexpr size_t kDataBytes = kLongKeys * kLongBytes;
 
-  explicit OwnDiskScene(Shape shape = {.nodes = 3}, uint64_t seed = 7)
-      : StopScene(3, with_logs(std::move(shape)), seed) {
+  explicit OwnDiskScene(Shape shape = {.nodes = 3}) : StopScene(3, with_logs(std::move(shape))) {
     REQUIRE(say({"CONFIG", "SET", "compress-strings", "no"}) == "OK");
     for (int i = 0; i < kLongKeys; ++i) set(concat("long", i), std::string(kLongBytes, 'v'));
     set("k", "first");
@@ -177,9 +176,7 @@ TEST_CASE("Own disk: nodes that restart in turn under writes copy nothing", "[ow
 }
 
 TEST_CASE("Own disk: the survivors have the records that a power cut took from a log", "[recent-records]") {
-  // Seed 7 with five nodes shows a fault that is not fixed: a source begins a new stream for slots that the learner
-  // does not offer again, and they are copied whole. That costs traffic, but no data.
-  OwnDiskScene scene({.nodes = GENERATE(size_t{3}, size_t{5})}, 8);
+  OwnDiskScene scene({.nodes = GENERATE(size_t{3}, size_t{5})});
   const HostId host = scene.node(0);
   scene.write_for(kMicrosPerSecond);
   scene.write_until([&] { return scene.hosts().node(host)->append_log().figures().unsynced_bytes > 1000; });

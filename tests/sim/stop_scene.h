@@ -14,7 +14,7 @@ class StopScene : public Scene {
 
   explicit StopScene(int copies = 3, size_t nodes = 3)
       : StopScene(copies, {.nodes = nodes, .founders = nodes, .routers = 1, .saves = true}) {}
-  StopScene(int copies, const Shape& shape, uint64_t seed = 7) : Scene(shape, seed) {
+  StopScene(int copies, const Shape& shape) : Scene(shape) {
     wait([&] { return is_whole("a"); });
     REQUIRE(say({"RING", "COPIES", concat(copies)}) == "OK");
     settle();

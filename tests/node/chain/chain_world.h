@@ -203,7 +203,7 @@ class ChainWorld {
     member(dialler).chains.link_up(other);
     pump(dialler);
     member(other).chains.acknowledgements().repeat_reports_to(dialler);
-    member(other).chains.learner().ask_on_new_link();
+    member(other).chains.learner().ask();
     pump(other);
   }
   void clear_links() { links_.clear(); }

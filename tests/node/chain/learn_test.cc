@@ -167,6 +167,25 @@ TEST_CASE("Learner: a complete copy catches up instead of being copied again", "
   CHECK(world.member(3).chains.learner().slots_copied() == kSlotCount);
 }
 
+TEST_CASE("Learner: a map that it has missed costs only the slots that have changed", "[copies-outlast-barriers]") {
+  LearnWorld world;
+  world.execute(1, 4, "unchanged");
+  world.deliver_all();
+  world.set_goal();
+  world.settle();
+  world.publish(1, {1, 2});
+  world.show(2);  // The source ends its streams, and the learner never hears of that.
+  world.execute(1, 5, "a");
+  world.set_goal();
+  world.member(3).chains.learner().ask();
+  world.pump(3);
+  world.settle();
+  world.take_in(2);
+  CHECK(world.member(3).log.applied[4] == Lines{"unchanged"});
+  CHECK(world.member(3).log.applied[5] == Lines{"a"});
+  CHECK(world.member(3).chains.learner().slots_copied() == kSlotCount + 1);
+}
+
 TEST_CASE("Chains.learned: a member that forgot what it learned is sent all anew, by whatever tables it missed") {
   LearnWorld world;
   world.execute(1, 5, "a");
