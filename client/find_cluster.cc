@@ -104,9 +104,9 @@ std::vector<FoundCluster> listed_hosts(const std::string& folder, const auto& se
   std::ranges::stable_partition(file.hosts, [&](const std::string& host) { return is_listed(own, host); });
   std::vector<FoundCluster> found;
   for (const std::string& host : file.hosts) {
-    for (const int offset : {0, server::kCoordinatorPortOffset}) {
+    for (const Role role : {kRouterRole, kCoordinatorRole}) {
       found.push_back(found_with(
-          host, settings.number(Setting::port) + offset,
+          host, server::port_under_host(settings, role),
           [&](Setting id) { return secret(file.given.contains(id) ? settings : unit, id); },
           concat("as ", path, " says")));
     }
@@ -188,7 +188,7 @@ std::string own_host_with(uint16_t port, bool has_up) {
 // Whether a process of this machine's `chainring host` has this address, and may therefore get the password.
 bool is_of_own_host(const std::string& host, uint16_t port) {
   const server::HostFile file = read_installed_host(services_folder());
-  const auto has_port = [&](Role role) { return port_under_host(file.settings, role) == port; };
+  const auto has_port = [&](Role role) { return server::port_under_host(file.settings, role) == port; };
   return !file.hosts.empty() && std::ranges::any_of(std::array{kRouterRole, kNodeRole, kCoordinatorRole}, has_port) &&
          own_service_hosts(services_folder()).front() == host;
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "base/settings/loopback.h"
 #include "base/text.h"
 #include "client/find_cluster.h"
 #include "io/net/own_addresses.h"
@@ -16,16 +15,11 @@ namespace {
 
 constexpr char kLoopbackHost[] = "127.0.0.1";
 
-std::string dialled_at_bind(const Settings& settings) {
-  const std::string_view bind = settings.text(Setting::bind);
-  return is_wildcard_host(bind) || bind.empty() ? kLoopbackHost : std::string(bind);
-}
-
 // An entry keeps its spelling, because a certificate may have only the name.
 std::vector<std::string> places_of_host(const server::HostFile& file) {
   if (file.hosts.empty()) return {};
   if (file.given.contains(Setting::bind) && !file.settings.text(Setting::bind).empty())
-    return {dialled_at_bind(file.settings)};
+    return {server::local_address(file.settings)};
   const std::vector<std::string> own = io::own_addresses();
   const std::string announced(file.settings.text(Setting::announce_host));
   for (const std::string& entry : announced.empty() ? file.hosts : std::vector{announced}) {
@@ -41,12 +35,15 @@ std::vector<std::string> places_of_host(const server::HostFile& file) {
 server::HostFile read_installed_host(const std::string& folder) {
   server::HostFile file = server::read_host_file(concat(folder, "/host.toml"));
   const server::FileVariables variables = server::read_environment_file(concat(folder, "/secrets.env"));
+  const std::vector<std::string> in_file = file.hosts;
   server::SettingReader reader(file.settings, file.given, &file.hosts);
-  for (const std::string_view name : std::initializer_list<std::string_view>{"bind", "announce-host", "hosts"}) {
+  for (const std::string_view name :
+       std::initializer_list<std::string_view>{"bind", "announce-host", "hosts", "port", "dir"}) {
     const auto found = variables.find(environment_name(name));
     if (found != variables.end() && !found->second.empty())
       reader.apply({server::SettingOrigin::Kind::variable, ""}, name, found->second);
   }
+  if (!reader.hosts_flaws().empty() || file.hosts != in_file) file.hosts_flaws = reader.hosts_flaws();
   return file;
 }
 
@@ -60,15 +57,10 @@ std::vector<std::string> own_service_hosts(const std::string& folder) {
     Settings unit(role);
     std::set<Setting> given;
     static_cast<void>(server::apply_config_file(path, unit, given));  // its service reports the mistakes
-    if (const std::string host = dialled_at_bind(unit); host != kLoopbackHost) add(host);
+    if (const std::string host = server::local_address(unit); host != kLoopbackHost) add(host);
   }
   if (hosts.empty() || !std::ranges::contains(file.hosts, std::string(kLoopbackHost))) add(kLoopbackHost);
   return hosts;
-}
-
-int port_under_host(const Settings& host, Role role) {
-  const int64_t offset = Settings(role).number(Setting::port) - Settings(kRouterRole).number(Setting::port);
-  return static_cast<int>(host.number(Setting::port) + offset);
 }
 
 }  // namespace chainring::client

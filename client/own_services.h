@@ -11,14 +11,12 @@
 
 namespace chainring::client {
 
-// The file of `chainring host` in this folder, with the addresses that secrets.env gives to the service.
+// The file of `chainring host` in this folder, with the addresses and the directory that secrets.env gives to the
+// service.
 [[nodiscard]] server::HostFile read_installed_host(const std::string& folder);
 
 // The addresses or names to try, of which the likeliest comes first. All belong to this machine. The last one is
 // 127.0.0.1, unless that is another entry in the list of hosts. The result is not empty.
 [[nodiscard]] std::vector<std::string> own_service_hosts(const std::string& folder);
-
-// The port of a role under `chainring host`, or that of its first worker.
-[[nodiscard]] int port_under_host(const Settings& host, Role role);
 
 }  // namespace chainring::client

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/host_port.h"
 #include "base/settings/settings.h"
 #include "base/text.h"
 #include "protocol/wire/messages.h"
@@ -19,9 +20,7 @@ inline constexpr std::string_view kCoordinatorsField = "chainring_coordinators";
                                                   const Settings& settings) {
   std::string text;
   const auto add = [&](const auto& one) {
-    const bool is_ipv6 = one.host.find(':') != std::string::npos;
-    append_text(text, text.empty() ? "" : ",", one.name, is_ipv6 ? "=[" : "=", one.host, is_ipv6 ? "]:" : ":",
-                one.port);
+    append_text(text, text.empty() ? "" : ",", one.name, '=', host_port(one.host, one.port));
   };
   for (const protocol::CoordinatorAddress& one : listed) add(one);
   if (!text.empty()) return text;

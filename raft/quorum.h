@@ -18,6 +18,9 @@ namespace chainring::raft {
 // How many of `voters` servers are a majority. Any two majorities share a server, and Raft relies on nothing else.
 constexpr size_t majority_of(size_t voters) { return voters / 2 + 1; }
 
+// The smallest group that has a majority without any one of its voters.
+inline constexpr size_t kLeastSafeGroup = 3;
+
 // The greatest value that a majority of the voters has reached. value(server) is the value of one voter.
 // REQUIRES: between 1 and kMembersMax voters.
 template <class Value>

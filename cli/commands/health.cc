@@ -18,6 +18,7 @@
 #include "io/real_clock.h"
 #include "io/whole_file.h"
 #include "server/config/environment.h"
+#include "server/config/host_settings.h"
 #include "supervisor/up/cluster_plan.h"
 
 namespace chainring::cli {
@@ -100,7 +101,7 @@ int ask_one_port(const std::vector<std::string>& hosts, uint16_t port, std::stri
 std::optional<int> ask_all_roles(const std::string& host, const Settings& ports, std::string_view path) {
   std::optional<int> status;
   for (const Role role : {kRouterRole, kNodeRole, kCoordinatorRole}) {
-    const auto port = static_cast<uint16_t>(client::port_under_host(ports, role) + kHttpPortOffset);
+    const auto port = static_cast<uint16_t>(server::port_under_host(ports, role) + kHttpPortOffset);
     const Result<ProbeAnswer> answer = ask_probe({host, port}, path);
     if (is_unreachable(answer)) continue;
     status = answer && answer->is_ok ? status.value_or(console::kDone) : console::kFailed;

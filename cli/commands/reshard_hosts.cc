@@ -4,8 +4,10 @@
 #include <chrono>
 #include <thread>
 
+#include "base/host_port.h"
 #include "base/text.h"
 #include "cli/commands/hosts_plan.h"
+#include "client/own_services.h"
 #include "client/ring_connection.h"
 #include "console/command_error.h"
 #include "console/confirm.h"
@@ -15,7 +17,6 @@
 #include "io/real_clock.h"
 #include "server/config/config_file.h"
 #include "server/config/host_settings.h"
-#include "supervisor/up/cluster_plan.h"
 
 namespace chainring::cli {
 namespace {
@@ -53,7 +54,7 @@ class HostListChange {
     for (const Micros end = io::read_mono() + kHostsWaitMax;;) {
       std::vector<client::SurveyedCoordinator> offered;
       for (const std::string& host : list_.hosts)
-        offered.push_back(client::ask_coordinator(found_.endpoint.at(host, port_ + server::kCoordinatorPortOffset)));
+        offered.push_back(client::ask_coordinator(found_.endpoint.at(host, port_)));
       const Result<client::StatusReport> status = ring_.status();
       if (!status) {
         return Status(status.status().code(),
@@ -89,7 +90,7 @@ class HostListChange {
   }
 
   Status add_coordinator(const Settings::NamedAddress& one) {
-    const std::string address = supervisor::address_item(one.host, one.port);
+    const std::string address = host_port(one.host, one.port);
     return ask_group({"RING", "COORDINATOR", "ADD", one.name, address}, concat(one.name, " has a vote\n"));
   }
 
@@ -154,7 +155,7 @@ class HostListChange {
 
   const ReshardCommand& command_;
   const supervisor::HostList list_;
-  const int port_;  // of the routers
+  const int port_;  // of the coordinators
   const client::FoundCluster found_;
   client::RingConnection ring_{found_.endpoint, found_.origin};
 };
@@ -163,7 +164,8 @@ class HostListChange {
 
 int apply_host_list(const ReshardCommand& command) {
   const std::string path = command.host_file.empty() ? client::installed_host_file() : command.host_file;
-  const server::HostFile file = server::read_host_file(path);
+  const server::HostFile file =
+      command.host_file.empty() ? client::read_installed_host(client::services_folder()) : server::read_host_file(path);
   if (file.hosts.empty()) {
     return console::fail_command("reshard",
                                  concat(file.outcome.ok() ? concat(path, " lists no hosts") : file.outcome.message(),
@@ -172,14 +174,14 @@ int apply_host_list(const ReshardCommand& command) {
   // Such an entry may name another host than the operator means, and the one that is meant would be removed.
   if (!file.hosts_flaws.empty())
     return console::fail_command("reshard", concat("correct the list in ", path, " first: ", file.hosts_flaws));
-  const auto port = static_cast<int>(file.settings.number(Setting::port));
   supervisor::HostList list = supervisor::resolve_hosts(file.hosts, server::read_machine_network());
   // Only a listed host is certain to stay.
   client::ClusterOptions options = command;
   if (!options.host) options.host = join_with(",", list.hosts);
-  if (!options.port) options.port = static_cast<uint16_t>(port);
+  if (!options.port) options.port = static_cast<uint16_t>(server::port_under_host(file.settings, kRouterRole));
   Result<client::FoundCluster> found = client::find_cluster(options);
   if (!found) return console::fail_command("reshard", found.status().message());
+  const int port = server::port_under_host(file.settings, kCoordinatorRole);
   return HostListChange(command, std::move(list), port, *std::move(found)).run();
 }
 

@@ -1,21 +1,21 @@
 #include "cli/commands/survivor.h"
 
 #include <algorithm>
-#include <future>
 #include <ranges>
 
+#include "base/host_port.h"
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "client/control_socket.h"
 #include "client/coordinator_survey.h"
 #include "client/find_cluster.h"
 #include "client/host_control.h"
+#include "client/own_services.h"
 #include "console/command_error.h"
 #include "protocol/placement_rules.h"
 #include "raft/quorum.h"
-#include "server/config/config_file.h"
 #include "server/config/environment.h"
-#include "supervisor/up/cluster_plan.h"
+#include "supervisor/host/survey.h"
 
 namespace chainring::cli {
 namespace {
@@ -42,21 +42,11 @@ bool accepts_connection(const std::string& host, uint16_t port) {
   return client::RedisClient::connect({host, port, ""}, kOtherHostTimeout).ok();
 }
 
-// Lost hosts are silent, so their timeouts must not add up.
-template <class Place, class Question>
-auto ask_together(const std::vector<Place>& places, const Question& question) {
-  std::vector<std::future<std::invoke_result_t<Question, Place>>> answers;
-  answers.reserve(places.size());
-  for (const Place& place : places)
-    answers.push_back(std::async(std::launch::async | std::launch::deferred, question, place));
-  return answers;
-}
-
 }  // namespace
 
 Result<Survivor> Survivor::reach(std::string directory) {
   if (const auto usual = server::setting_in_environment(Setting::dir); directory.empty() && usual) directory = *usual;
-  if (directory.empty()) directory = server::read_host_file(client::installed_host_file()).settings.text(Setting::dir);
+  if (directory.empty()) directory = client::read_installed_host(client::services_folder()).settings.text(Setting::dir);
   const Result<client::RedisReply> nodes = ask_survivor(directory, client::kHostNodesRequest);
   if (!nodes) return nodes.status();
   Survivor survivor;
@@ -76,12 +66,13 @@ Status Survivor::check_alone(const protocol::TableMessage& map) const {
         worker_number(member.name, own_node().name) == 0)
       others.push_back({member.name, member.host, member.port});
   }
-  std::string hosts, nodes = supervisor::address_item(own_node().host, own_node().port);
-  auto answers = ask_together(others, [](const auto& one) { return accepts_connection(one.host, one.port); });
-  for (auto&& [one, answer] : std::views::zip(others, answers)) {
-    if (!answer.get()) continue;
+  std::string hosts, nodes = host_port(own_node().host, own_node().port);
+  supervisor::Survey<bool> survey;  // Lost hosts are silent, so their timeouts must not add up.
+  for (const Settings::NamedAddress& one : others) survey.ask([one] { return accepts_connection(one.host, one.port); });
+  for (const auto& [one, accepts] : std::views::zip(others, survey.await())) {
+    if (!accepts) continue;
     append_listed(hosts, one.host);
-    append_text(nodes, ',', supervisor::address_item(one.host, one.port));
+    append_text(nodes, ',', host_port(one.host, one.port));
   }
   if (hosts.empty()) return {};
   return {ErrorCode::invalid_argument,
@@ -94,10 +85,10 @@ Status Survivor::check_alone(const protocol::TableMessage& map) const {
 Status Survivor::check_no_majority(const protocol::TableMessage& map, const client::RedisEndpoint& login) {
   std::string names;
   size_t count = 0;
-  auto answers = ask_together(map.coordinators,
-                              [&login](const auto& at) { return client::ask_coordinator(login.at(at.host, at.port)); });
-  for (auto&& [at, answer] : std::views::zip(map.coordinators, answers)) {
-    const client::SurveyedCoordinator one = answer.get();
+  supervisor::Survey<client::SurveyedCoordinator> survey;
+  for (const protocol::CoordinatorAddress& at : map.coordinators)
+    survey.ask([endpoint = login.at(at.host, at.port)] { return client::ask_coordinator(endpoint); });
+  for (const auto& [at, one] : std::views::zip(map.coordinators, survey.await())) {
     const bool votes = one.state == client::ReplicaState::follower || one.state == client::ReplicaState::leader;
     // A group whose directories were put back has lost its state too [newer-map-refused].
     if (!votes || one.table_version < map.version) continue;

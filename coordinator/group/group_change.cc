@@ -192,10 +192,10 @@ Status check_readmission(const GroupView& view, const Returner& returner) {
   const auto refusal = [](const auto&... why) { return Status(ErrorCode::unavailable, concat(why...)); };
   const ListedCoordinator* const holder = find_name(view.roster, returner.name);
   const size_t size = view.roster.coordinators.size();
-  const bool fills_vacancy = size < kLeastSafeGroup && is_newcomer(view.roster, returner.name);
+  const bool fills_vacancy = size < raft::kLeastSafeGroup && is_newcomer(view.roster, returner.name);
   if (!fills_vacancy && (holder == nullptr || holder->standing == Standing::leaving))
     return refusal("the group does not list its name, or an operator has removed it");
-  if (fills_vacancy && size + returner.newcomers < kLeastSafeGroup)
+  if (fills_vacancy && size + returner.newcomers < raft::kLeastSafeGroup)
     return refusal("two coordinators survive no more failures than one, so it waits for a third");
   if (!returner.is_blank) return refusal("its directory is not empty, but holds the log of an earlier member");
   if (!view.settled || !check_no_other_change(view.roster, returner.name).ok())

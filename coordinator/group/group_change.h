@@ -61,8 +61,6 @@ struct Returner {
   Micros holder_silent_for = 0;  // how long this leader has not heard the listed coordinator of that name
   size_t newcomers = 0;          // blank processes for which is_newcomer() holds, perhaps including this one
 };
-// A smaller group takes newcomers by itself, as soon as they make it this large [vacancy-filled].
-inline constexpr size_t kLeastSafeGroup = 3;
 // Whether the roster has never had this name, as far as it remembers.
 [[nodiscard]] bool is_newcomer(const Roster& roster, std::string_view name);
 // A coordinator that merely restarts, or that reconnects, is heard again within this time.

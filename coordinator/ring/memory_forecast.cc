@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "protocol/near_limit.h"
 #include "protocol/placement_rules.h"
 #include "ring/table.h"
 
@@ -214,12 +215,12 @@ MemberMemory memory_of(const protocol::NodeLoad& load) {
 
 // The last writes that a member has accepted may have taken it a little beyond its limit, and so does a copy of them.
 bool MemoryForecast::fits_when_filled(MemberId id) const {
-  constexpr uint64_t kExcessParts = 32;  // as much as a node tolerates; `maxmemory auto` differs less on equal hosts
   constexpr uint64_t kImprecisionParts = 128;
   const auto found = members.find(id);
   if (found == members.end()) return false;
   const Member& member = found->second;
-  const uint64_t ceiling = member.now.max + member.now.max / kExcessParts;
+  // A node tolerates this much, and `maxmemory auto` differs by less on equal hosts.
+  const uint64_t ceiling = member.now.max + member.now.max / protocol::kNearLimitParts;
   const uint64_t bytes = std::max(member.after(), member.kept);
   return bytes <= ceiling && std::ranges::any_of(members, [&](const auto& entry) {
            const MemberMemory& other = entry.second.now;

@@ -17,9 +17,6 @@
 
 namespace chainring::coordinator {
 
-// Table versions and epochs of a recovered generation begin at generation << this, above all earlier generations. Those
-// of the first generation begin at 1 [next-generation].
-
 // The change of the placement rules that is under way.
 struct RulesChange {
   TableVersion since = 0;  // the version at which it began; 0: there is none

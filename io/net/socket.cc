@@ -10,6 +10,7 @@
 #include <cstring>
 #include <memory>
 
+#include "base/host_port.h"
 #include "base/text.h"
 #include "io/net/local_socket.h"
 #include "io/net/socket_budget.h"
@@ -20,11 +21,6 @@ namespace {
 constexpr int kLinkKeepAliveSeconds = 300;  // for connections that this process opens; these have their own heartbeats
 constexpr int kKeepAliveProbes = 3;
 constexpr int kReceiveBufferLock = 2;  // SOCK_RCVBUF_LOCK
-
-std::string describe(const Address& address) {
-  const bool v6 = address.host.find(':') != std::string::npos;
-  return v6 ? concat('[', address.host, "]:", address.port) : concat(address.host, ':', address.port);
-}
 
 void set_option(int fd, int level, int option, int value) {
   // An option that the system refuses costs speed, not correctness.
@@ -68,7 +64,7 @@ Result<SocketAddress> resolve(const std::string& host, int flags) {
 }
 
 Status listen_error(const Address& address, int error) {
-  const std::string where = concat("cannot listen on ", describe(address), ": ");
+  const std::string where = concat("cannot listen on ", host_port(address.host, address.port), ": ");
   switch (error) {
     case EADDRINUSE:
       return Status(
@@ -88,8 +84,8 @@ Status listen_error(const Address& address, int error) {
 Result<Listener> listen_at(const Address& address, bool shared) {
   const Result<SocketAddress> found = resolve(address.host, AI_PASSIVE);
   if (!found) {
-    return Status(found.status().code(),
-                  concat("cannot listen on ", describe(address), ": ", found.status().message(), "; check bind"));
+    return Status(found.status().code(), concat("cannot listen on ", host_port(address.host, address.port), ": ",
+                                                found.status().message(), "; check bind"));
   }
   const SocketAddress wanted = with_port(*found, address.port);
   Fd fd(::socket(wanted.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));

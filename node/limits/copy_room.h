@@ -16,12 +16,12 @@
 #include <cstdint>
 
 #include "base/time.h"
+#include "protocol/near_limit.h"
 #include "protocol/wire/messages.h"
 
 namespace chainring::node {
 
-// A member is near its limit, and writes are refused, when less than one part in kNearLimitParts of it is free.
-inline constexpr uint64_t kNearLimitParts = 32;
+using protocol::kNearLimitParts;
 
 class CopyRoom {
  public:

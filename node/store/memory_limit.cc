@@ -236,11 +236,13 @@ MemoryLimit::Loading::~Loading() {
   memory_.update_compression();
 }
 
+// Whether the missing copies are known to fit, so that they may use all of maxmemory [full-repairs].
+bool MemoryLimit::repairs_to_the_brim() const { return may_fill_ || chains_.learner().lacks_only_empty_slots(); }
+
 // A cache that was switched to noeviction is fuller than that policy lets a member become. A copy of it also needs
 // dictionaries from each of its sources [compressed-repairs]. A chain of one member fills all of maxmemory too.
 uint64_t MemoryLimit::allowance_for_copies() const {
-  const Learner& learner = chains_.learner();
-  const bool fills = may_fill_ || learner.learns_home() || learner.lacks_only_empty_slots();
+  const bool fills = repairs_to_the_brim() || chains_.learner().learns_home();
   if (evicts() || !database_ || (saved_bytes() == 0 && !fills)) return 0;
   return database_->store().reshaper().memory_bytes() + max_ / kNearLimitParts;
 }
@@ -321,8 +323,7 @@ void MemoryLimit::check_stages(uint64_t bytes, uint64_t lasting, Micros now) {
   told.set_near_limit(is_near_limit(lasting, max_, told.near_limit()));
   const uint64_t allowance = max_ == 0 ? 0 : allowance_for_copies();
   const bool rescues = allowance > 0 || (max_ != 0 && lacks_former_slots(bytes)) || chains_.learner().rescues() ||
-                       chains_.learner().returns() || chains_.learner().learns_home() || may_fill_ ||
-                       chains_.learner().lacks_only_empty_slots();
+                       chains_.learner().returns() || chains_.learner().learns_home() || repairs_to_the_brim();
   const bool can_make_room = chains_.learner().has_outdated();
   room_ = copy_room_.update(can_make_room ? std::min(bytes, target()) : bytes, max_, now, rescues, allowance);
   // The leader cannot give this node a part of the home [whole-copy-fits].
@@ -337,8 +338,7 @@ void MemoryLimit::check_evicting(Micros now) {
   if (may_evict_ && max_ != 0) ceiling_.update(level(), max_, max_ / kSlackParts, now);
   need_ = need();
   // The sources refuse writes only above maxmemory, so that is where their copy ends too [full-repairs].
-  const bool fills =
-      (may_fill_ || chains_.learner().lacks_only_empty_slots()) && level() <= max_ + max_ / kNearLimitParts;
+  const bool fills = repairs_to_the_brim() && level() <= max_ + max_ / kNearLimitParts;
   const bool is_exhausted = need_ == MemoryNeed::refuse && !chains_.learner().has_outdated() && !fills;
   if (keeps()) {  // [kept-fits]
     const uint64_t of_senders = chains_.senders().bytes() - chains_.senders().answer_bytes();

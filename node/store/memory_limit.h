@@ -190,6 +190,7 @@ class MemoryLimit {
   }
   [[nodiscard]] bool allows_compression() const;
   [[nodiscard]] bool may_compress() const;
+  [[nodiscard]] bool repairs_to_the_brim() const;
   [[nodiscard]] uint64_t allowance_for_copies() const;
   [[nodiscard]] uint64_t capacity() const;
   [[nodiscard]] protocol::MemoryNeed need() const;

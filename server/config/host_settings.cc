@@ -1,6 +1,7 @@
 #include "server/config/host_settings.h"
 
 #include "base/check.h"
+#include "base/settings/loopback.h"
 #include "base/settings/process_name.h"
 #include "base/settings/typed_list.h"
 #include "base/text.h"
@@ -15,6 +16,17 @@ std::string_view without_brackets(std::string_view host) {
 }
 
 }  // namespace
+
+int port_under_host(const Settings& host, Role role) {
+  const int offset = role == kNodeRole ? kNodePortOffset : role == kCoordinatorRole ? kCoordinatorPortOffset : 0;
+  return static_cast<int>(host.number(Setting::port)) + offset;
+}
+
+std::string local_address(const Settings& process) {
+  const std::string_view bind = process.text(Setting::bind);
+  if (!bind.empty() && !is_wildcard_host(bind)) return std::string(bind);
+  return bind == "::" ? "::1" : "127.0.0.1";
+}
 
 Settings default_host_settings() {
   Settings settings(kUpCommand);

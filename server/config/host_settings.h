@@ -14,6 +14,7 @@ namespace chainring::server {
 inline constexpr std::string_view kHostsKey = "hosts";
 inline constexpr size_t kHostsMax = 64;             // as many as the setting `coordinators` takes
 inline constexpr int kCoordinatorPortOffset = -78;  // from the port of the router, also under `up`
+inline constexpr int kNodePortOffset = 22;          // the same for the first node
 
 // Begins the names in the setting `coordinators` of a host that has no cluster yet (supervisor/host/admission.h).
 inline constexpr std::string_view kProposedPrefix = "new-host.";
@@ -27,6 +28,11 @@ inline constexpr HostDefault kHostDefaults[] = {
     {Setting::outage_reply, "loading"},    {Setting::join, "yes"},
     {Setting::initial_appendonly, "auto"}, {Setting::readmit_coordinator, "yes"}};
 [[nodiscard]] Settings default_host_settings();
+
+// The port of a role under `chainring host`, or that of its first worker.
+[[nodiscard]] int port_under_host(const Settings& host, Role role);
+// The address at which a process with these settings is reached from its own machine.
+[[nodiscard]] std::string local_address(const Settings& process);
 
 // Sets what a certificate implies under `host`, unless it was set, and returns those settings [certificate-is-enough].
 std::vector<Setting> imply_tls_settings(Settings& settings);

@@ -10,11 +10,12 @@
 #include <vector>
 
 #include "peer/call_listener.h"
+#include "raft/quorum.h"
 #include "supervisor/host/host_list.h"
 
 namespace chainring::supervisor {
 
-inline constexpr size_t kHostCoordinators = 3;
+inline constexpr size_t kHostCoordinators = raft::kLeastSafeGroup;
 
 // How many coordinators the hosts keep if the group has `size`. An even size is that of a replacement in progress.
 [[nodiscard]] constexpr size_t coordinator_seats(size_t size) {

@@ -5,22 +5,22 @@
 #include <csignal>
 #include <filesystem>
 
+#include "base/host_port.h"
 #include "base/release.h"
 #include "base/settings/loopback.h"
 #include "base/settings/process_name.h"
 #include "base/text.h"
-#include "client/control_socket.h"
-#include "client/host_control.h"
 #include "io/directory.h"
 #include "protocol/command/words.h"
 #include "protocol/founding_lists.h"
-#include "protocol/reply.h"
+#include "server/config/host_settings.h"
 #include "server/config/machine.h"
 #include "server/config/mistyped_variables.h"
 #include "server/host/process_log.h"
 #include "server/parent/inner_router.h"
 #include "supervisor/host/backup_child.h"
 #include "supervisor/host/host_children.h"
+#include "supervisor/host/host_socket.h"
 #include "supervisor/host/listed_hosts.h"
 #include "supervisor/host/member_watch.h"
 #include "supervisor/host/standby_child.h"
@@ -50,7 +50,7 @@ Status set_aside(const std::string& directory, Log& log) {
   return io::sync_parent(aside);
 }
 
-class HostRun {
+class HostRun final : HostSocket::Owner {
  public:
   HostRun(server::RoleCommand command, io::Logger& log) : command_(std::move(command)), log_(log) {}
 
@@ -60,7 +60,7 @@ class HostRun {
     if (!status.ok() || service_.signals().stop_asked()) return status;
     status = prepare();
     if (!status.ok()) return status;
-    open_control_socket();
+    socket_.open(directory_, log_);
     follow_coordinator_switch();
     status = apply_plan();
     survey_at_ = io::read_mono() + kNewHostSurveyInterval;
@@ -68,8 +68,7 @@ class HostRun {
       follow_coordinator_switch();
       children_.check({standby_.pid(), backup_.pid()});
       if (state_.identity) backup_.check(router_at(state_.list.own_host()), router_, state_.list);
-      if (state_.identity)
-        standby_.check(router_at(state_.list.own_host()), router_, host_coordinator_port(command_.settings));
+      if (state_.identity) standby_.check(router_at(state_.list.own_host()), router_, coordinator_port_);
       status = state_.identity ? Status() : advance_survey();
       if (state_.identity) watch_cluster();
       const Status health =
@@ -110,13 +109,6 @@ class HostRun {
     return *stored == state_.identity ? Status() : save_host_identity(directory_, *state_.identity);
   }
 
-  // A host serves without the socket, for example on a full disk.
-  void open_control_socket() {
-    Result<client::ControlSocket> socket = client::ControlSocket::open(directory_, client::kHostSocketName);
-    if (!socket) return log_.warning(concat("`chainring recover` cannot reach this host: ", socket.status().message()));
-    control_.emplace(*std::move(socket));
-  }
-
   // The first call comes before the proposal, because other new hosts would bootstrap as soon as they see that. A later
   // caller makes the host withdraw its proposal [one-cluster].
   Status listen_for_cluster(Micros duration) {
@@ -135,7 +127,7 @@ class HostRun {
     Status valid = state_.identity ? check_own_directory(state_.list, *state_.identity)
                                    : protocol::check_founding_lists(command_.settings);
     if (!valid.ok()) return valid;
-    const std::string founders = founders_of(state_.list, host_coordinator_port(command_.settings));
+    const std::string founders = founders_of(state_.list, coordinator_port_);
     const auto plan =
         plan_host(command_, {state_.list, state_.identity.value_or(joining_identity(state_.list, founders))});
     if (!plan) return plan.status();
@@ -194,7 +186,7 @@ class HostRun {
   [[nodiscard]] client::RedisEndpoint router_at(std::string host) const {
     client::RedisEndpoint login = client::parent_login(router_);
     if (!router_.text(Setting::peer_secret).empty()) login.password.clear();  // a mistyped host must not get it
-    return login.at(host == state_.list.own_host() ? local_address(router_) : std::move(host),
+    return login.at(host == state_.list.own_host() ? server::local_address(router_) : std::move(host),
                     router_.number(Setting::port));
   }
 
@@ -206,7 +198,7 @@ class HostRun {
         state_.list = *std::move(list);
         warn_unless_kept(apply_plan());
       }
-      watch_.begin(state_, router_at(state_.list.own_host()), host_coordinator_port(command_.settings));
+      watch_.begin(state_, router_at(state_.list.own_host()), coordinator_port_);
     }
     std::optional<MemberNews> news = watch_.take(state_, children_.health().ok(), io::read_mono());
     if (!news) return;
@@ -230,33 +222,27 @@ class HostRun {
     return saved.ok() ? applied : saved;
   }
 
-  // [survivor-recovers]
-  std::string answer(std::span<const std::string_view> words) {
-    std::string bytes;
-    protocol::ReplyWriter reply(bytes, protocol::RespVersion::resp2);
-    if (!state_.identity || is_stopping_) {
-      reply.error(is_stopping_ ? "ERR this host is stopping" : "ERR this host has never belonged to a cluster");
-    } else if (words.size() == 1 && words[0] == client::kHostNodesRequest) {
-      const Settings& node = planned_.at(planned_.size() - 2).settings;
-      reply.array(state_.list.hosts.size());
-      reply.bulk(coordinator_item(node.text(Setting::name), local_address(node), node_port_));
-      for (const std::string& host : state_.list.hosts) {
-        if (host != state_.list.own_host()) reply.bulk(address_item(host, node_port_));
-      }
-    } else if (words.size() == 1 && words[0] == client::kHostNewGroupRequest) {
-      const Result<std::string> address = start_new_group();
-      address ? reply.bulk(*address) : reply.error(concat("ERR ", address.status().message()));
-    } else {
-      reply.error("ERR this host knows no such request; use the program of its release");
-    }
-    return bytes;
+  // ---- the requests of `chainring recover` [survivor-recovers]
+
+  [[nodiscard]] Status check_member() const override {
+    if (is_stopping_) return {ErrorCode::unavailable, "this host is stopping"};
+    return state_.identity ? Status() : Status(ErrorCode::unavailable, "this host has never belonged to a cluster");
   }
 
-  Result<std::string> start_new_group() {
+  [[nodiscard]] std::vector<std::string> listed_nodes() const override {
+    const Settings& node = planned_.at(planned_.size() - 2).settings;
+    std::vector<std::string> nodes{coordinator_item(node.text(Setting::name), server::local_address(node), node_port_)};
+    for (const std::string& host : state_.list.hosts) {
+      if (host != state_.list.own_host()) nodes.push_back(host_port(host, node_port_));
+    }
+    return nodes;
+  }
+
+  Result<std::string> start_new_group() override {
     if (is_coordinator_off_)
       return Status(ErrorCode::unavailable, concat("delete the file ", directory_, "/coordinator-off first"));
     HostIdentity next = *state_.identity;
-    int port = host_coordinator_port(command_.settings);
+    int port = coordinator_port_;
     for (const Settings::NamedAddress& one : coordinators_in(next.coordinators)) {
       if (one.name == next.coordinator) port = one.port;  // a former unit may have another one
     }
@@ -271,9 +257,8 @@ class HostRun {
 
   Status advance_survey() {
     if (!survey_.is_running() && io::read_mono() >= survey_at_) {
-      const int port = host_coordinator_port(command_.settings);
       for (const std::string& host : state_.list.hosts)
-        survey_.ask([router = router_at(host), port] { return ask_host(router, port); });
+        survey_.ask([router = router_at(host), port = coordinator_port_] { return ask_host(router, port); });
     }
     const std::optional<std::vector<HostAnswer>> answers = survey_.take();
     if (!answers) return {};
@@ -324,11 +309,10 @@ class HostRun {
 
   void wait() {
     std::vector<pollfd> fds = children_.poll_fds();
-    if (control_) fds.append_range(control_->poll_fds());
+    fds.append_range(socket_.poll_fds());
     const Micros interval = is_unsure_ ? kUnsureCheckInterval : kHostCheckInterval;
     if (service_.wait(io::read_mono() + interval, std::move(fds))) children_.signal(SIGHUP);
-    if (control_)
-      control_->turn(io::read_mono(), [this](std::span<const std::string_view> words) { return answer(words); });
+    socket_.turn(io::read_mono(), *this);
     const server::SettingList secrets = children_.receive();
     for (size_t i = 0; i + 1 < secrets.size(); i += 2) {
       const SettingSpec* const spec = find_setting(secrets[i]);
@@ -369,6 +353,7 @@ class HostRun {
 
   server::RoleCommand command_;  // the secrets in it may change
   const std::string directory_{command_.settings.text(Setting::dir)};
+  const int coordinator_port_ = server::port_under_host(command_.settings, kCoordinatorRole);
   io::Logger& log_;
   ParentService service_{log_};
   HostState state_;
@@ -377,7 +362,7 @@ class HostRun {
   BackupChild backup_{command_.settings, log_};
   Settings router_{kRouterRole};  // as last planned
   std::vector<HostChild> planned_;
-  std::optional<client::ControlSocket> control_;
+  HostSocket socket_;
   ListedHosts listed_{command_, log_};
   MemberWatch watch_;
   Survey<HostAnswer> survey_;

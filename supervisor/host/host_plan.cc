@@ -108,16 +108,6 @@ void make_distinct(PlannedProcess& process, const std::vector<HostChild>& others
 
 }  // namespace
 
-std::string local_address(const Settings& child) {
-  const std::string_view bind = child.text(Setting::bind);
-  if (!is_wildcard_host(bind)) return std::string(bind);
-  return bind == "::" ? "::1" : "127.0.0.1";
-}
-
-int host_coordinator_port(const Settings& host) {
-  return static_cast<int>(host.number(Setting::port)) + server::kCoordinatorPortOffset;
-}
-
 Result<std::vector<HostChild>> plan_host(const server::RoleCommand& command, const HostState& state) {
   const Settings& host = command.settings;
   const std::string directory(host.text(Setting::dir));
@@ -133,7 +123,7 @@ Result<std::vector<HostChild>> plan_host(const server::RoleCommand& command, con
     ChildValues values = derived_values(command, state, *plan, process);
     if (state.identity && state.identity->units.contains(process.role))
       values = values_of_unit(state.identity->units.at(process.role).values, values, command.given);
-    add_membership(values, process.role, state, host_coordinator_port(host));
+    add_membership(values, process.role, state, server::port_under_host(host, kCoordinatorRole));
     Result<HostChild> child = host_child(process.role, values, host);
     if (!child) return child.status();
     make_distinct(child->process, children);

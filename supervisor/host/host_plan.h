@@ -43,9 +43,4 @@ struct HostChild {
 // Whether the list may describe the cluster to which the host belongs.
 [[nodiscard]] bool fits_cluster(const HostList& list, const HostIdentity& identity);
 
-// The address at which the host reaches a child with these settings.
-[[nodiscard]] std::string local_address(const Settings& child);
-
-[[nodiscard]] int host_coordinator_port(const Settings& host);
-
 }  // namespace chainring::supervisor

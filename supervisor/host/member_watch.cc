@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/find_cluster.h"
+#include "server/config/host_settings.h"
 
 namespace chainring::supervisor {
 namespace {
@@ -18,7 +19,8 @@ constexpr Millis kTellChildTimeout = 1000;
 void MemberWatch::note_children(const std::vector<HostChild>& children, const std::string& coordinators) {
   children_.clear();
   for (const HostChild& child : children)
-    children_.push_back(client::parent_login(child.settings).at(local_address(child.settings), child.process.port));
+    children_.push_back(
+        client::parent_login(child.settings).at(server::local_address(child.settings), child.process.port));
   // The first children start with the value.
   if (const std::string before = std::exchange(coordinators_, coordinators); !before.empty() && before != coordinators)
     tell_at_ = 0;

@@ -4,6 +4,7 @@
 #include "client/ring_connection.h"
 #include "io/entropy.h"
 #include "io/loop.h"
+#include "server/config/host_settings.h"
 #include "server/host/tls_settings.h"
 #include "supervisor/host/host_plan.h"
 
@@ -33,7 +34,8 @@ Result<std::string> listen_for_claim(const Settings& host, const HostList& list,
   options.local_sockets = false;
   io::Loop loop(log, options);
   SeededRandom random(io::read_entropy());
-  const Address coordinator{list.bind, static_cast<uint16_t>(host_coordinator_port(host))}, node{list.bind, node_port};
+  const Address coordinator{list.bind, static_cast<uint16_t>(server::port_under_host(host, kCoordinatorRole))},
+      node{list.bind, node_port};
   peer::CallListener listener({coordinator, node}, duration, host, loop.transport(), random);
   if (Status ran = loop.run(listener); !ran.ok()) return ran;
   return listener.caller() ? claim_of(*listener.caller(), list) : std::string();

@@ -39,6 +39,11 @@ class Survey {
       return answer.wait_for(std::chrono::seconds(0)) == std::future_status::timeout;
     };
     if (answers_.empty() || std::ranges::any_of(answers_, is_awaited)) return std::nullopt;
+    return await();
+  }
+
+  // Blocks until all answers are there. They are in the order of the questions.
+  [[nodiscard]] std::vector<Answer> await() {
     std::vector<Answer> answers;
     answers.reserve(answers_.size());
     for (std::future<Answer>& answer : std::exchange(answers_, {})) answers.push_back(answer.get());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "base/host_port.h"
 #include "base/settings/loopback.h"
 #include "base/settings/router_memory.h"
 #include "base/settings/worker_name.h"
@@ -17,8 +18,8 @@ namespace chainring::supervisor {
 namespace {
 
 using server::kCoordinatorPortOffset;
+using server::kNodePortOffset;
 
-constexpr int kNodePortOffset = 21;  // for a node with the number 0
 // With so much memory, the fixed limits on locks and scripts apply before that of a coordinator's budget.
 constexpr int64_t kUsefulStateBytesMax = int64_t{4} << 30;
 constexpr int kStopSteps = 5;  // of stop-within
@@ -92,7 +93,7 @@ std::string_view how_to_change(std::string_view field) {
 
 // The HTTP ports of the first router's workers count up from its own, so the nodes begin above them.
 int node_port(int number, const ClusterShape& shape, int workers) {
-  return shape.port + std::max(kNodePortOffset + 1, workers) + (number - 1) * workers;
+  return shape.port + std::max(kNodePortOffset, workers) + (number - 1) * workers;
 }
 
 // Adds a process to the plan, and its ports to `taken`. Returns false when one of them is invalid or already taken.
@@ -276,7 +277,7 @@ Result<ClusterPlan> plan_cluster(const ClusterShape& shape, const Settings& up, 
     return Status(ErrorCode::invalid_argument,
                   concat("--port ", shape.port,
                          ": the ports of the processes overlap or are out of range (nodes count up from port + ",
-                         kNodePortOffset + 1, ", coordinators up from port - ", -kCoordinatorPortOffset,
+                         kNodePortOffset, ", coordinators up from port - ", -kCoordinatorPortOffset,
                          ", routers down from port); choose another port or fewer processes"));
   }
   Status added =
@@ -339,12 +340,8 @@ Micros stop_step(const Settings& up) {
   return seconds == 0 ? kNever : seconds * kMicrosPerSecond / kStopSteps;
 }
 
-std::string address_item(std::string_view host, int port) {
-  return host.contains(':') ? concat('[', host, "]:", port) : concat(host, ':', port);
-}
-
 std::string coordinator_item(std::string_view name, std::string_view host, int port) {
-  return concat(name, '=', address_item(host, port));
+  return concat(name, '=', host_port(host, port));
 }
 
 std::string coordinator_list(const ClusterPlan& plan) {

@@ -96,7 +96,6 @@ struct ClusterPlan {
 
 // "c1=[::1]:7301", as an item of that setting.
 [[nodiscard]] std::string coordinator_item(std::string_view name, std::string_view host, int port);
-[[nodiscard]] std::string address_item(std::string_view host, int port);  // the same without a name
 
 // The settings of one process: those from the plan, and the `given` ones of its parent, as far as its role has them.
 using ChildValues = std::map<Setting, std::string>;

@@ -5,6 +5,7 @@
 #include <charconv>
 #include <optional>
 
+#include "base/host_port.h"
 #include "base/settings/typed_list.h"
 #include "base/text.h"
 
@@ -100,9 +101,6 @@ bool is_valid_host(std::string_view host) {
   return !host.empty() && std::ranges::all_of(host, is_allowed);
 }
 
-std::string address_text(const client::RedisEndpoint& server) {
-  const bool is_ipv6 = server.host.find(':') != std::string::npos;
-  return concat(is_ipv6 ? "[" : "", server.host, is_ipv6 ? "]:" : ":", server.port);
-}
+std::string address_text(const client::RedisEndpoint& server) { return host_port(server.host, server.port); }
 
 }  // namespace chainring::transfer
