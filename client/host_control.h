@@ -14,4 +14,7 @@ inline constexpr char kHostNodesRequest[] = "NODES";
 // [survivor-recovers]. The reply is the address of that coordinator.
 inline constexpr char kHostNewGroupRequest[] = "NEW-GROUP";
 
+// The reply is the generation of the cluster that the host has saved in its identity.
+inline constexpr char kHostGenerationRequest[] = "GENERATION";
+
 }  // namespace chainring::client

@@ -103,6 +103,8 @@ Status recover_on_survivor(const RecoverCommand& command) {
     return {status.code(), concat("generation ", plan.generation, " has started, but some slots are not served yet: ",
                                   status.message(), "\n`chainring status` says what to do")};
   }
+  if (status = survivor->await_generation(plan.generation, interrupts); !status.ok())
+    return {status.code(), concat("generation ", plan.generation, " has started, but ", status.message())};
   console::print_now(concat("generation ", plan.generation,
                             " serves all slots. Replace the lost hosts in `hosts`, start the new ones, and run "
                             "`chainring reshard hosts`\n"));

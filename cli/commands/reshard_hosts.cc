@@ -119,9 +119,13 @@ class HostListChange {
       step.change = change;
       if (const int begun = run_reshard_at(step, found_); begun != console::kDone) return begun;
     }
-    if (changes.empty()) return console::kDone;
+    // Nodes with `join yes` may have begun their moves without this command.
+    const Result<client::ReshardReport> present = ring_.reshard();
+    const bool is_paused = present && present->paused.value_or(false);
+    if (changes.empty() && (command_.verb == ReshardCommand::Verb::plan || is_paused || (present && present->idle())))
+      return console::kDone;
     // An operator pauses before a replacement, so that the further node spreads no keys meanwhile.
-    if (const Result<client::ReshardReport> moves = ring_.reshard(); moves && moves->paused.value_or(false)) {
+    if (is_paused) {
       if (const Status resumed = ring_.ask({"RESUME"}).status(); !resumed.ok())
         return console::fail_command("reshard", ring_.explain(resumed));
       console::print_now("resharding is resumed\n");

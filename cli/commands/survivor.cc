@@ -12,6 +12,7 @@
 #include "client/host_control.h"
 #include "client/own_services.h"
 #include "console/command_error.h"
+#include "io/real_clock.h"
 #include "protocol/placement_rules.h"
 #include "raft/quorum.h"
 #include "server/config/environment.h"
@@ -22,6 +23,7 @@ namespace {
 
 constexpr Millis kSurvivorReplyTimeout = 15'000;  // it may have to wait for its coordinator to exit
 constexpr Millis kOtherHostTimeout = 2000;
+constexpr Micros kAskSurvivorEvery = 100 * kMicrosPerMilli;
 
 Result<client::RedisReply> ask_survivor(const std::string& directory, const char* request) {
   Result<client::RedisClient> host =
@@ -105,6 +107,15 @@ Result<Settings::NamedAddress> Survivor::start_new_group() const {
   if (!reply) return reply.status();
   if (const auto address = parse_address(reply->text)) return *address;
   return Status(ErrorCode::corrupt, "this host names no coordinator");
+}
+
+Status Survivor::await_generation(int64_t generation, console::Interrupts& interrupts) const {
+  const Micros end = io::read_mono() + kSurvivorReplyTimeout * kMicrosPerMilli;
+  do {
+    const Result<client::RedisReply> saved = ask_survivor(directory_, client::kHostGenerationRequest);
+    if (!saved || saved->integer >= generation) return saved.status();
+  } while (io::read_mono() < end && interrupts.wait(kAskSurvivorEvery));
+  return {ErrorCode::unavailable, "this host has not saved that yet, so keep it running and the old hosts stopped"};
 }
 
 std::string risks_of_survivors(const client::RecoveryReport& plan, const protocol::TableMessage& map) {

@@ -9,6 +9,7 @@
 #include "base/settings/settings.h"
 #include "client/recovery_report.h"
 #include "client/redis_endpoint.h"
+#include "console/interrupt.h"
 #include "protocol/wire/table_messages.h"
 
 namespace chainring::cli {
@@ -27,6 +28,8 @@ class Survivor {
 
   // Sets this host's coordinator aside. Returns the address of its empty successor, which is starting.
   [[nodiscard]] Result<Settings::NamedAddress> start_new_group() const;
+  // Waits until this host has saved the generation. Before that, it would follow the old hosts after a restart.
+  [[nodiscard]] Status await_generation(int64_t generation, console::Interrupts& interrupts) const;
 
  private:
   std::string directory_;

@@ -201,7 +201,9 @@ bool Grants::refuse_newer_map(ConnId conn, Peer& peer, const protocol::Heartbeat
                           " on its disk. Their directories have been put back to an earlier state: "
                           "replace them with `chainring recover`"));
   }
-  env_.send(conn, FrameType::map_refused, protocol::MapRefusal{ring_.cluster_id()});
+  // These coordinators never reach a later generation, and a mark in its file would make that one refuse the node too.
+  if (kept->version >> kGenerationShift <= ring_.generation())
+    env_.send(conn, FrameType::map_refused, protocol::MapRefusal{ring_.cluster_id()});
   return true;
 }
 

@@ -29,6 +29,8 @@ class BackupChild {
 
   // Call it several times a second. It does not block. `router` is the host's own, and has these settings.
   void check(const client::RedisEndpoint& router, const Settings& settings, const HostList& list);
+  // The next check() asks the cluster, however long it was going to wait.
+  void decide_now() { decide_at_ = 0; }
   // Asks the child to give its backup up. Returns whether it has exited.
   [[nodiscard]] bool stop();
   [[nodiscard]] pid_t pid() const { return child_.pid(); }  // 0: it does not run

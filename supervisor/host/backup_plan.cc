@@ -54,9 +54,14 @@ std::string scheduled_backup_name(const coordinator::StatusSummary& cluster, Mil
                 cluster.last_loss ? cluster.last_loss->version : 0, ".rdb");
 }
 
-// The files count too, because a cluster in an unfinished upgrade remembers no backup.
+// The files count too, because a cluster in an unfinished upgrade remembers no backup. After a recovery, the backup
+// that it remembers may be on a lost host.
 bool has_backup_of_period(const coordinator::StatusSummary& cluster, const std::vector<std::string>& files,
                           Millis every, Millis now) {
+  const auto is_of_generation = [&](const std::string& name) {
+    return backup_series(name, cluster.cluster_id, ".rdb").value_or("").starts_with(concat(cluster.generation, '.'));
+  };
+  if (cluster.generation > 1 && std::ranges::none_of(files, is_of_generation)) return false;
   if (cluster.last_backup && cluster.last_backup->scheduled_ms / every == now / every) return true;
   const Millis begin = now - now % every;
   return std::ranges::any_of(files, [&](const std::string& name) {

@@ -11,6 +11,7 @@
 #include "base/settings/process_name.h"
 #include "base/text.h"
 #include "io/directory.h"
+#include "io/tls/credentials.h"
 #include "protocol/command/words.h"
 #include "protocol/founding_lists.h"
 #include "server/config/host_settings.h"
@@ -132,6 +133,9 @@ class HostRun final : HostSocket::Owner {
         plan_host(command_, {state_.list, state_.identity.value_or(joining_identity(state_.list, founders))});
     if (!plan) return plan.status();
     if (Status placed = place_router(*plan); !placed.ok()) return placed;
+    // The service manager starts the host again, which then reads its corrected file. A child would not do that.
+    if (Status read = io::TlsCredentials(log_).load(io::CertificateOptions::of(plan->back().settings)); !read.ok())
+      return {ErrorCode::unavailable, std::string(read.message())};
     for (const HostChild& child : *plan) {
       if (child.process.role == kNodeRole) node_port_ = child.process.port;
       const std::string bind(child.settings.text(Setting::bind));
@@ -202,6 +206,12 @@ class HostRun final : HostSocket::Owner {
     }
     std::optional<MemberNews> news = watch_.take(state_, children_.health().ok(), io::read_mono());
     if (!news) return;
+    if (std::exchange(rival_, news->rival) != news->rival && !rival_.empty()) {
+      log_.error(concat("the cluster was recovered twice, so ", rival_,
+                        " has other data than this host. Choose the side that stays, and empty the directories of "
+                        "the other side's hosts: see docs/operations/recovery.md"));
+    }
+    if (news->identity.generation != state_.identity->generation) backup_.decide_now();
     const bool was_unsure = std::exchange(is_unsure_, false);
     if (news->is_coordinator_obsolete || news->identity != state_.identity || was_unsure)
       warn_unless_kept(adopt(std::move(news->identity), news->is_coordinator_obsolete));
@@ -237,6 +247,8 @@ class HostRun final : HostSocket::Owner {
     }
     return nodes;
   }
+
+  [[nodiscard]] uint64_t generation() const override { return state_.identity->generation; }
 
   Result<std::string> start_new_group() override {
     if (is_coordinator_off_)
@@ -370,6 +382,7 @@ class HostRun final : HostSocket::Owner {
   uint16_t node_port_ = 0;                                // of its first worker
   std::string awaited_ = "it is asking the other hosts";  // while the host is new, or unsure
   std::string claim_;                                     // see claim_of()
+  std::string rival_;                                     // as last logged
   bool is_coordinator_off_ = false;
   bool is_unsure_ = false;  // whether a recovery has replaced the group of its coordinator
   bool has_surveyed_ = false;

@@ -19,6 +19,8 @@ std::string answer_for_host(std::span<const std::string_view> words, HostSocket:
   } else if (words.size() == 1 && words[0] == client::kHostNewGroupRequest) {
     const Result<std::string> address = owner.start_new_group();
     address ? reply.bulk(*address) : reply.error(concat("ERR ", address.status().message()));
+  } else if (words.size() == 1 && words[0] == client::kHostGenerationRequest) {
+    reply.integer(static_cast<int64_t>(owner.generation()));
   } else {
     reply.error("ERR this host knows no such request; use the program of its release");
   }

@@ -83,6 +83,7 @@ Result<std::optional<HostIdentity>> load_host_identity(const std::string& direct
   if (values.contains("entry")) identity.entry = values["entry"];
   identity.cluster = values["cluster"];
   identity.generation = parse_uint(values["generation"]).value_or(1);
+  identity.group = values["group"];
   if (identity.host.empty() || !is_name(identity.coordinator) || coordinators_in(identity.coordinators).empty()) {
     return Status(ErrorCode::invalid_argument,
                   concat(path, " is damaged; delete it, and start this host while another member runs"));
@@ -107,6 +108,7 @@ Status save_host_identity(const std::string& directory, const HostIdentity& iden
   add("entry", identity.entry);
   add("cluster", identity.cluster);
   add("generation", concat(identity.generation));
+  add("group", identity.group);
   for (const auto& [role, unit] : identity.units) add(unit_key(role), unit.path);
   return io::write_file(identity_path(directory), text);
 }

@@ -25,6 +25,7 @@ struct HostIdentity {
   std::string entry = host;             // in the list, at its last start
   std::string cluster = {};             // the id; empty: no coordinator has told it yet
   uint64_t generation = 1;              // of the cluster, as last heard
+  std::string group = {};  // the id of the coordinators' group in that generation; empty: none has told it yet
   bool operator==(const HostIdentity&) const = default;
 };
 

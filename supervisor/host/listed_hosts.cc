@@ -17,6 +17,9 @@ std::optional<HostList> ListedHosts::take_change(const HostList& present) {
   if (!in_file_) return std::nullopt;
   const server::HostFile file = server::read_host_file(command_.config_file);
   const std::vector<std::string>& hosts = file.hosts;
+  const std::string trouble(hosts.empty() ? file.outcome.message() : "");
+  if (std::exchange(trouble_, trouble) != trouble && !trouble.empty())
+    log_.warning(concat("this host keeps its list, because its file has none that it can read: ", trouble));
   if (hosts.empty() || std::exchange(in_file_, hosts) == hosts) return std::nullopt;
   server::RoleCommand edited = command_;
   edited.hosts = hosts;

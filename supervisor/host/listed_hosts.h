@@ -24,6 +24,7 @@ class ListedHosts {
   const server::RoleCommand& command_;
   Log& log_;
   std::optional<std::vector<std::string>> in_file_;  // as last read; nullopt: the file does not count
+  std::string trouble_;                              // with the file, as last logged
 };
 
 }  // namespace chainring::supervisor

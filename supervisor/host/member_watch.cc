@@ -26,7 +26,10 @@ void MemberWatch::note_children(const std::vector<HostChild>& children, const st
     tell_at_ = 0;
 }
 
-void MemberWatch::await_recovery(Micros now) { awaits_recovery_until_ = now + kRecoveryStartMax; }
+void MemberWatch::await_recovery(Micros now) {
+  awaits_recovery_until_ = now + kRecoveryStartMax;
+  survey_at_ = now;
+}
 
 // The answers have the listed addresses, also that of this host.
 void MemberWatch::begin(const HostState& state, const client::RedisEndpoint& own, int port) {
@@ -45,7 +48,8 @@ std::optional<MemberNews> MemberWatch::take(const HostState& state, bool serves,
   tell_children(now);
   const std::optional<std::vector<client::SurveyedCoordinator>> answers = survey_.take();
   if (!answers) return std::nullopt;
-  survey_at_ = now + (serves ? kServingMemberSurveyInterval : kTroubledMemberSurveyInterval);
+  survey_at_ =
+      now + (serves && now >= awaits_recovery_until_ ? kServingMemberSurveyInterval : kTroubledMemberSurveyInterval);
   MemberNews news = follow_cluster(state.list, *state.identity, *answers);
   if (news.identity.generation > state.identity->generation) awaits_recovery_until_ = 0;
   if (now < awaits_recovery_until_) return std::nullopt;

@@ -15,10 +15,17 @@ bool lists_coordinator(std::string_view coordinators, const std::string& name) {
   return std::ranges::contains(coordinators_in(coordinators), name, &Settings::NamedAddress::name);
 }
 
+// Two recoveries from the same cluster map get the same generation [rivals-stay-apart].
+bool is_rival(const SurveyedCoordinator& one, const HostIdentity& identity) {
+  return one.has_cluster() && one.cluster_id == identity.cluster && one.generation() == identity.generation &&
+         !one.group_id.empty() && !identity.group.empty() && one.group_id != identity.group;
+}
+
 // A recovery can give the known coordinators another cluster [recovery-replaces].
 bool speaks_for_cluster(const SurveyedCoordinator& one, const HostIdentity& identity) {
   if (!one.has_cluster() || one.state == client::ReplicaState::removed || coordinators_in(one.group).empty())
     return false;
+  if (is_rival(one, identity)) return false;
   const bool is_same = !one.cluster_id.empty() && one.cluster_id == identity.cluster;
   return is_same ? one.generation() >= identity.generation : lists_coordinator(identity.coordinators, one.own_name);
 }
@@ -67,22 +74,28 @@ MemberNews follow_cluster(const HostList& list, HostIdentity identity, std::span
   if (newest != nullptr) {
     identity.cluster = newest->cluster_id;
     identity.generation = newest->generation();
+    if (!newest->group_id.empty() || is_later) identity.group = newest->group_id;
+  }
+  std::string rival;
+  for (const SurveyedCoordinator& one : answers) {
+    if (is_rival(one, identity)) rival = one.endpoint.host;
   }
   // Coordinators without a leader may be the rest of a group that an operator is replacing.
   if (newest == nullptr || (newest->leader.empty() && !is_later)) {
     identity.coordinators = with_present_addresses(list, identity.coordinators, answers);
-    return {std::move(identity)};
+    return {.identity = std::move(identity), .rival = std::move(rival)};
   }
   identity.coordinators = newest->group;
   const auto own = std::ranges::find_if(answers, [&](const SurveyedCoordinator& one) {
     return one.own_name == identity.coordinator && list.find(one.endpoint.host) == list.own;
   });
   const bool is_listed = lists_coordinator(identity.coordinators, identity.coordinator);
-  if (own == answers.end()) return {std::move(identity), is_later && !is_listed};
+  if (own == answers.end()) return {std::move(identity), is_later && !is_listed, false, std::move(rival)};
   const bool is_outside = own->state == client::ReplicaState::waiting || own->state == client::ReplicaState::removed;
   const bool is_complete = coordinators_in(identity.coordinators).size() >= kHostCoordinators;
   const bool has_other_group = !own->group_id.empty() && !newest->group_id.empty() && own->group_id != newest->group_id;
-  return {std::move(identity), is_same_cluster && has_other_group, is_outside && is_complete && !is_listed};
+  return {std::move(identity), is_same_cluster && has_other_group, is_outside && is_complete && !is_listed,
+          std::move(rival)};
 }
 
 }  // namespace chainring::supervisor

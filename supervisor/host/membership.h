@@ -21,6 +21,8 @@ struct MemberNews {
   bool is_coordinator_obsolete = false;
   // The group is complete, and does without this host's coordinator.
   bool is_coordinator_spare = false;
+  // A listed host that runs another recovery with this host's generation [rivals-stay-apart]; empty: there is none.
+  std::string rival = {};
 };
 
 // `answers` come from coordinator_places(). Those of another cluster change nothing.

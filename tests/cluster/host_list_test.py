@@ -36,6 +36,11 @@ class ListedHosts(Hosts):
 
 
 class Changes(ListedHosts):
+    def test_a_host_exits_if_it_cannot_read_its_certificate(self):
+        missing = self.directory / "missing.pem"
+        self.assertIn(str(missing), self.refused("host", "--hosts", address(1), "--port", PORT, "--dir", self.folder(1),
+                                                 "--tls-cert-file", missing, "--tls-key-file", missing))
+
     def test_one_host_grows_to_three_and_outlives_the_first(self):
         self.start(1, listed=[1])
         self.start(2, listed=[1, 2])
@@ -116,6 +121,8 @@ class Survivors(ListedHosts):
         wait_for("the question", lambda: "STALE: " in self.refused("recover", "--dir", self.folder(1), typed="no\n"))
         self.assertEqual(list(self.folder(1).glob("*/*.replaced")), [])
         self.recover()
+        (identity,) = self.folder(1).rglob("identity.toml")
+        self.assertIn('generation = "2"', identity.read_text())
         self.check_keys()
         with self.client() as client:
             self.assertGreater(client.call("LOCK", "ACQUIRE", "lock:a", "other", "TTL", 1000)[0], token)

@@ -60,6 +60,9 @@ TEST_CASE("has_backup_of_period: only a scheduled backup of this period counts",
   CHECK_FALSE(has_backup_of_period(cluster, {}, kBackupHour, kBackupNoon + 5));
   cluster.last_backup->scheduled_ms = kBackupNoon;
   CHECK(has_backup_of_period(cluster, {}, kBackupHour, kBackupNoon + 5));
+  cluster.generation = 2;
+  CHECK_FALSE(has_backup_of_period(cluster, files, kBackupHour, kBackupNoon + 5));
+  CHECK(has_backup_of_period(cluster, {scheduled_backup_name(cluster, 0)}, kBackupHour, kBackupNoon + 5));
 }
 
 TEST_CASE("outdated_backups: the newest file stays, as do the last one before a loss and all foreign files",

@@ -15,7 +15,7 @@ constexpr char kOldGroup[] = "c-a=a:7301,c-b=b:7301,c-c=c:7301";
 // Host b of the cluster "ours", whose first group has the id "old".
 MemberNews news_at_b(const std::vector<SurveyedCoordinator>& answers,
                      const std::vector<std::string>& hosts = {"b", "a", "c"}) {
-  return follow_cluster({hosts, hosts}, {"b", "c-b", kOldGroup, {}, "b", "ours", 1}, answers);
+  return follow_cluster({hosts, hosts}, {"b", "c-b", kOldGroup, {}, "b", "ours", 1, "old"}, answers);
 }
 
 SurveyedCoordinator old_coordinator(const std::string& host, bool has_leader = false) {
@@ -52,6 +52,21 @@ TEST_CASE("follow_cluster: a coordinator of the new group keeps its directory", 
   joining.table_version = 0;
   joining.group_id = GENERATE("new", "");
   CHECK_FALSE(news_at_b({joining, recovered_coordinator()}).is_coordinator_obsolete);
+}
+
+TEST_CASE("follow_cluster: neither of two recoveries replaces the other", "[rivals-stay-apart]") {
+  const HostIdentity own = news_at_b({recovered_coordinator()}).identity;
+  SurveyedCoordinator rival = recovered_coordinator("c-c=c:7301");
+  rival.endpoint.host = "c";
+  rival.group_id = "another";
+  rival.table_version += 100;
+  const std::vector<std::string> hosts = {"b", "a", "c"};
+  for (const auto& answers : {std::vector{rival}, std::vector{rival, recovered_coordinator()}}) {
+    const MemberNews news = follow_cluster({hosts, hosts}, own, answers);
+    CHECK(news.identity == own);
+    CHECK_FALSE(news.is_coordinator_obsolete);
+    CHECK(news.rival == "c");
+  }
 }
 
 TEST_CASE("follow_cluster: another cluster, and a group without a leader, change nothing", "[hosts-follow]") {
