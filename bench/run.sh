@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # ./dev bench [PART...] [--seconds S] [--before PROGRAM] [--write]: speed beside Redis; --help lists the parts.
+# ./dev bench commands [PATTERN...] [--all] [--rows]: the CPU time of every command, beside Redis; see --help.
 # ./dev bench count [LOAD...] [--nodes N]: instructions, copied bytes and the kernel's work for each request and role.
 # ./dev bench nodes [LOAD...] [--before PROGRAM]: the CPU time of keys at home and spread, on 3 to 12 nodes.
 # ./dev bench zones: the latency of reads in three zones, and the bytes that cross zones, beside Redis.
@@ -64,7 +65,8 @@ fi
 if [[ ${1:-} == page ]]; then
   PYTHONPATH=bench:tests/cluster:tests/page exec /usr/bin/python3 bench/page/cost.py
 fi
-if [[ ${1:-} == security || ${1:-} == reconnects ]]; then
+if [[ ${1:-} == commands ]]; then set -- sweep "${@:2}"; fi
+if [[ ${1:-} =~ ^(security|reconnects|sweep)$ ]]; then
   exec /usr/bin/python3 "bench/$1.py" "${@:2}"  # this Python sees Debian's python3-cryptography
 fi
 if [[ ${1:-} == hops ]]; then

@@ -77,6 +77,9 @@ class Side:
 class Chainring(Side):
     """Each key has three copies, or one on each node. Clients connect to the router, or directly to a lone node."""
 
+    coordinators = 1
+    lease_ms = 2000  # The long lease keeps a busy machine from causing a failover.
+
     def __init__(self, nodes: int, *settings: str, name: str = OURS, program: str = BINARY, scale: int = 1) -> None:
         self.scale = scale  # of the chart's memory limits
         self.name = name
@@ -86,10 +89,9 @@ class Chainring(Side):
 
     @contextlib.contextmanager
     def start(self, *settings: str) -> Iterator[Server]:
-        # The long lease keeps a busy machine from causing a failover.
-        cluster = ShippedCluster("--nodes", self.nodes, "--copies", min(self.nodes, 3), "--coordinators", 1,
-                                 "--lease-ms", 2000, "--save-on-stop", "no", *self.settings, *settings, port=self.port,
-                                 scale=self.scale)
+        cluster = ShippedCluster("--nodes", self.nodes, "--copies", min(self.nodes, 3), "--coordinators",
+                                 self.coordinators, "--lease-ms", self.lease_ms, "--save-on-stop", "no", *self.settings,
+                                 *settings, port=self.port, scale=self.scale)
         cluster.program = self.program
         with cluster:
             nodes = [Process(port, cluster.pid(name))

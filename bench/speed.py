@@ -12,7 +12,7 @@ These parts run only if you name them:
 
   kilobyte   The loads of `mixed` and `full`, with values of 1 KiB.
   router     Three copies behind a router, beside a peer without replicas.
-  commands   A lone node, with commands on each type of value.
+  types      A lone node, with commands on each type of value.
 
 Each everyday load is also a part of its own:
 
@@ -35,6 +35,7 @@ from commands import RATE_LIMITER
 from everyday import EVERYDAY
 from generator import Generator, Load, prepare
 from manual import add_write_option, write_parts
+from persistence import LOGGING, MIN_SIZE
 from servers import SHARDED, UNSHARDED, Chainring, Peer, Replicated, Server, Side
 from slices import TOLERANCE, Rounds, alternate
 from tables import OURS, markdown, number, with_legend
@@ -45,6 +46,7 @@ from shipped import enter_private_network
 TWIN, BEFORE, NO_URING = "the same program", "the earlier program", " without io_uring"
 APART = " with sharding and a separate router"
 SECONDS_MIN, SECONDS_PER_ROW = 210, 15
+LOGS = *LOGGING, f"--{MIN_SIZE}", str(512 << 20)  # Rewrites limit the disk space, but fall into few slices.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -88,9 +90,9 @@ PARTS = DEFAULT_PARTS | EVERYDAY_PARTS | {
                  Row(FULL, "SET of 1 KiB into a full cache, batches of 16", Load(keys=300_000, value_bytes=1024))],
     "router": [Row(UNEQUAL, f"{name}, batches of {batch}", Load(percent, batch))
                for batch in (1, 16) for name, percent in (("GET", 0), ("SET", 100))],
-    "commands": [Row(NODE, "GET, batches of 16", Load(0, keys=100_000)),
-                 Row(NODE, "HGETALL, batches of 16", Load(0, keys=100_000, read=("HGETALL", HSET[1]), write=HSET)),
-                 *(Row(NODE, f"{words[0]}, batches of 16", Load(keys=100_000, write=words)) for words in WRITES)],
+    "types": [Row(NODE, "GET, batches of 16", Load(0, keys=100_000)),
+              Row(NODE, "HGETALL, batches of 16", Load(0, keys=100_000, read=("HGETALL", HSET[1]), write=HSET)),
+              *(Row(NODE, f"{words[0]}, batches of 16", Load(keys=100_000, write=words)) for words in WRITES)],
 }
 
 
@@ -120,7 +122,8 @@ def measure(rows: Sequence[Row], peers: Sequence[Peer], options: argparse.Namesp
     """Each row may use an equal share of the time that is left. Neighboring rows share their servers if they can."""
     seconds_left, rows_left = options.seconds or max(SECONDS_MIN, SECONDS_PER_ROW * len(rows)), len(rows)
     for layout, group in itertools.groupby(rows, lambda row: row.layout):
-        settings = servers.cache_settings(layout.maxmemory_mb) if layout.maxmemory_mb else ()
+        settings = (servers.cache_settings(layout.maxmemory_mb) if layout.maxmemory_mb else
+                    LOGS if layout.replicas else ())
         with servers.running(sides_of(layout, peers, options), *settings) as started:
             if options.io_uring != "no":
                 require_io_uring(started[OURS])
@@ -165,7 +168,7 @@ def legend(results: Sequence[tuple[Row, Rounds]], conditions: str) -> str:
                if noisy else f"It is within {limit} for all loads.")
     return (
         "Three copies run as under `chainring host`, with `sharding no` and the router inside a node, unless the "
-        "column says otherwise. "
+        "column says otherwise. Where the peer has replicas, all servers of both sides have `appendonly yes`. "
         "A ratio is Chainring's figure divided by the peer's, with its 95 % interval. CPU time is that of all server "
         f"processes. *Noise* is how far from 1 the intervals reach when Chainring is compared with itself. {verdict} "
         f"{conditions}")
