@@ -1,8 +1,8 @@
 """Sends the requests of one row of `./dev bench commands` to one server, and measures their CPU time."""
 
 import dataclasses
-import glob
 import itertools
+import os
 import re
 import ssl
 import time
@@ -59,9 +59,9 @@ class Target:
     def is_running(self) -> bool:
         """Whether a thread runs or waits for a core. The kernel has not yet added all the CPU time of such a thread."""
         for pid in self.server.cpu_microseconds():
-            for path in glob.glob(f"/proc/{pid}/task/*/stat"):
+            for thread in os.listdir(f"/proc/{pid}/task"):
                 try:
-                    with open(path, "rb", buffering=0) as file:
+                    with open(f"/proc/{pid}/task/{thread}/stat", "rb", buffering=0) as file:
                         if file.read(100).rpartition(b") ")[2][:1] == b"R":
                             return True
                 except (FileNotFoundError, ProcessLookupError):  # The thread has exited.
@@ -158,8 +158,10 @@ class Runner:
         if self.is_long:
             return
         self.slice()
-        changes = self.changes()
-        self.slice()
+        changes, count = self.changes(), 0
+        while self.count > 2 * count:  # The fixed cost of a short slice makes its requests look too slow.
+            count = self.count
+            self.slice()
         self.waits = self.changes() > changes
 
     def changes(self) -> int:
@@ -194,7 +196,8 @@ class Runner:
         before = self.target.cpu()
         self.send(groups)
         cpu = (self.target.settled_cpu(self.quiet_seconds) - before) / self.count
-        self.count = min(max(round(SLICE_MICROSECONDS / cpu), 1 if step == 1 else PIPELINE_MIN), self.count_max)
+        count_min = 1 if step == 1 else 2 if cpu > SLICE_MICROSECONDS else PIPELINE_MIN
+        self.count = min(max(round(SLICE_MICROSECONDS / cpu), count_min), self.count_max)
         return {"cpu": cpu}
 
     def send(self, groups: Sequence[bytes]) -> None:
