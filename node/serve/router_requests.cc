@@ -377,7 +377,9 @@ void RouterRequests::on_slots_request(ConnId link, std::string_view payload, boo
   if (const std::string_view busy = requests_.busy_error(protocol::kNoSlot, view_.now.mono); !busy.empty()) {
     return release_all(request.to, served, protocol::error_reply(busy));
   }
-  if (served.empty()) return send_back(request, ReplyStatus::bounced);
+  // [one-redis]
+  const bool misses_keys = (head.flags & protocol::kOnlySlot) != 0 && !view_.table.placement().keeps_one_slot();
+  if (served.empty() || misses_keys) return send_back(request, ReplyStatus::bounced);
   if (!whole || protocol::may_write(*request.command) || !engine::Database::runs(request.command->id)) {
     return release_all(request.to, served, "-ERR a peer forwarded a command that nodes do not run\r\n");
   }

@@ -44,24 +44,29 @@ Fanout::Fanout(Services& services, const session::ClientRequest& request, Micros
     : Operation(services, request, deadline),
       bytes_(request.bytes),
       merge_(merge_of(request.command->id), request.resp, gathered_bytes_max(services)),
+      walks_keys_(merge_of(request.command->id) != WideMerge::Kind::any),
       has_pages_(engine::has_pages(request.command->id)) {
   open_.set();
   if (request.command->id == CommandId::keys) names_.emplace(services.table.era());
   if (request.command->id == CommandId::dbsize) counted_ = 0;
+  // The lock keyspace has the chance of one slot, and asking it takes a round of all coordinators.
+  if (request.command->id == CommandId::randomkey) spares_locks_ = services.random.below(kSlotCount) != 0;
   if (request.command->id == CommandId::keys || counted_) pass_.emplace(services.table.era());
 }
 
 void Fanout::start(Micros now) {
   timeout_ = deadline_ - now;
-  submit_leg(0, kLockPlace, Leg::read, bytes_, now);
+  if (!spares_locks_) submit_leg(0, kLockPlace, Leg::read, bytes_, now);
   ask(now);
 }
 
 // Sends one call to each linked head, for its open slots that no call has asked for yet. A head finishes the
 // slots that have begun before it gets others.
 void Fanout::ask(Micros now) {
-  if (names_ && !reserve_room(count_heads(), now)) return retry_.schedule(now);
-  SlotsOfLanes slots_of;
+  const bool only_home = walks_keys_ && open_.all() && asked_.none() && walks_only_home();
+  if (names_ && !reserve_room(only_home ? 1 : count_heads(), now)) return retry_.schedule(now);
+  if (only_home) return ask_home(now);
+  SlotsOfLanes of_lanes;
   std::set<const Lane*> paging;
   for (const auto& [slot, page] : pages_) paging.insert(services_.links.lane(slot));
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
@@ -74,13 +79,22 @@ void Fanout::ask(Micros now) {
     } else if (paging.contains(lane)) {
       continue;
     } else {
-      protocol::append_run(slots_of[lane], one);
+      protocol::append_run(of_lanes[lane], one);
     }
     asked_.set(slot);
   }
   const std::optional<uint64_t> first_page = has_pages_ ? std::optional<uint64_t>(0) : std::nullopt;
-  for (auto& [lane, slots] : slots_of) send_call(*lane, 0, std::move(slots), bytes_, first_page);
+  for (auto& [lane, slots] : of_lanes) send_call(*lane, 0, std::move(slots), bytes_, first_page);
   asked_ == open_ ? retry_.stop() : retry_.schedule(now);
+}
+
+void Fanout::ask_home(Micros now) {
+  Lane* const lane = services_.links.open_lane(protocol::kHomeSlot);
+  if (lane == nullptr) return retry_.schedule(now);
+  const auto page = has_pages_ ? std::optional(pages_[protocol::kHomeSlot]) : std::nullopt;
+  send_call(*lane, kHomeCall, {{protocol::kHomeSlot, protocol::kHomeSlot}}, bytes_, page);
+  asked_.set();
+  retry_.stop();
 }
 
 // Those that have open slots.
@@ -94,17 +108,18 @@ size_t Fanout::count_heads() const {
   return heads.size();
 }
 
-void Fanout::put_back(const SlotsCall& call) {
-  for_each_slot(call.slots, [this](Slot slot) { asked_.reset(slot); });
+// In a call of the home, that slot stands for all.
+Fanout::SlotSet Fanout::slots_of(const SlotsCall& call, const std::vector<protocol::SlotRange>& ranges) {
+  SlotSet slots;
+  for_each_slot(ranges, [&](Slot slot) { slots.set(slot); });
+  if (call.tag == kHomeCall && slots[protocol::kHomeSlot]) slots.set();
+  return slots;
 }
 
 // Returns how many slots the call has settled.
 uint32_t Fanout::settle(const SlotsCall& call, const protocol::SlotsReply& reply) {
-  SlotSet answered;
-  for_each_slot(reply.answered, [&](Slot slot) { answered.set(slot); });
-  SlotSet called;
-  for_each_slot(call.slots, [&](Slot slot) { called.set(slot); });
-  answered &= called;  // a head answers only for the slots that it was asked for
+  // A head answers only for the slots that it was asked for.
+  const SlotSet answered = slots_of(call, reply.answered) & slots_of(call, call.slots);
   open_ &= ~answered;
   std::erase_if(pages_, [&](const auto& begun) { return answered[begun.first]; });
   return static_cast<uint32_t>(answered.count());
@@ -123,6 +138,8 @@ void Fanout::call_answered(SlotsCall& call, const protocol::SlotsReply& reply, s
   const uint32_t settled = page ? 1 : settle(call, reply);
   if (settled > 0) {
     take_from_slots(body, settled);
+    if (!answered() && open_.none() && std::exchange(spares_locks_, false))
+      submit_leg(0, kLockPlace, Leg::read, bytes_, now);
     // A node answers for as many slots as it can in one turn [short-turns], so the rest is asked for at once.
     if (!answered() && asked_ != open_) return retry_.retry_now(now);
   }
@@ -138,7 +155,7 @@ void Fanout::leg_ended(uint32_t, Ending ending, std::string_view reply, Micros) 
   if (ending != Ending::replied) return answer(reply);
   locks_open_ = false;
   if (names_) lock_names_ = reply;
-  take(reply, 1);
+  take(reply, INT32_MAX);  // RANDOMKEY has drawn the locks, or found no other key
 }
 
 // KEYS returns the keys of all passes, and DBSIZE counts those of the last one [walks-after-setback].
@@ -159,7 +176,8 @@ void Fanout::take_from_slots(std::string_view reply, uint32_t slots) {
 
 void Fanout::take(std::string_view reply, uint32_t weight) {
   const bool fits = merge_.add(reply, weight, services_.random);
-  if (!fits || (open_.none() && !locks_open_)) return answer(*offer(merge_.take()));
+  const bool needs_locks = locks_open_ && !(spares_locks_ && merge_.has_choice());
+  if (!fits || (open_.none() && !needs_locks)) return answer(*offer(merge_.take()));
   count_parts(merge_.kept_bytes());
 }
 

@@ -33,18 +33,22 @@ class Fanout final : public Operation {
   void time_passed(Micros now) override;
   [[nodiscard]] Micros next_attempt() const override { return std::min(deadline_, retry_.due()); }
   void ask(Micros now);
+  void ask_home(Micros now);
   void abandon_moved_calls();
   [[nodiscard]] size_t count_heads() const;
-  void put_back(const SlotsCall& call);
+  [[nodiscard]] static SlotSet slots_of(const SlotsCall& call, const std::vector<protocol::SlotRange>& ranges);
+  void put_back(const SlotsCall& call) { asked_ &= ~slots_of(call, call.slots); }
   uint32_t settle(const SlotsCall& call, const protocol::SlotsReply& reply);
   void take_from_slots(std::string_view reply, uint32_t slots);
   void take(std::string_view reply, uint32_t weight);
 
   const std::string bytes_;
   WideMerge merge_;
-  SlotSet open_;            // slots that have not been answered for
-  SlotSet asked_;           // the open slots for which a call is in flight
-  bool locks_open_ = true;  // the lock keyspace has not answered
+  SlotSet open_;               // slots that have not been answered for
+  SlotSet asked_;              // the open slots for which a call is in flight
+  bool locks_open_ = true;     // the lock keyspace has not answered
+  bool spares_locks_ = false;  // RANDOMKEY asks the lock keyspace only if the slots have no key
+  const bool walks_keys_;      // it does not ask for scripts
   RetryTimer retry_;
   std::optional<engine::ScanPass> pass_;      // of KEYS and DBSIZE [walks-repeat]
   std::optional<uint64_t> counted_;           // of DBSIZE: the keys that this pass has found

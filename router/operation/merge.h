@@ -104,6 +104,7 @@ class WideMerge {
   // an error, does not fit the command, or makes the reply longer than a reply may be. take() then returns an error
   // that says so, and nothing more may be added.
   bool add(std::string_view reply, uint32_t slots, Random& random);
+  [[nodiscard]] bool has_choice() const { return weight_ != 0; }  // a reply of Kind::choice was not null
   [[nodiscard]] size_t kept_bytes() const { return body_.size(); }
   [[nodiscard]] std::string take();
 

@@ -138,6 +138,11 @@ void Operation::submit_leg(uint32_t leg, Place place, uint16_t leg_flags, std::s
                               now);
 }
 
+bool Operation::walks_only_home() const {
+  return services_.table.placement().keeps_one_slot() &&
+         services_.links.transport().version().current() >= kGrowthVersion;
+}
+
 void Operation::send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes,
                           std::optional<uint64_t> page) {
   if (refusal_.empty()) refusal_ = services_.clients.judge().refusal_now(ticket_, {bytes});
@@ -160,6 +165,7 @@ void Operation::send_own_call(Lane& lane, uint32_t tag, std::vector<protocol::Sl
   header.slots = call->slots;
   header.era = services_.table.era();
   if (header.era != 0) header.flags |= protocol::SlotsRequest::kHasEra;
+  if (tag == kHomeCall) header.flags |= protocol::kOnlySlot;
   if (page) header.flags |= protocol::SlotsRequest::kHasPage;
   header.page = page.value_or(0);
   header.room = call->room = call_room_;

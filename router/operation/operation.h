@@ -171,6 +171,10 @@ class Operation : public session::LegOwner {
     bool operator()(const Lane* a, const Lane* b) const { return a->member() < b->member(); }
   };
   using SlotsOfLanes = std::map<Lane*, std::vector<protocol::SlotRange>, ByMember>;
+  // Whether a walk over all slots may call only the head of the home. That call has the tag kHomeCall, and the head
+  // answers it only if no other slot can have keys [one-redis].
+  [[nodiscard]] bool walks_only_home() const;
+  static constexpr uint32_t kHomeCall = UINT32_MAX;
   // Calls one head for many slots, with a command that writes nothing. REQUIRES: lane.open().
   void send_call(Lane& lane, uint32_t tag, std::vector<protocol::SlotRange> slots, std::string_view bytes,
                  std::optional<uint64_t> page = {});

@@ -76,9 +76,10 @@ void Scan::continue_walk(Micros now) {
 void Scan::ask_heads(Micros now) {
   SlotsOfLanes slots_of;
   const uint32_t first = Cursor::unpack(cursor_).slot;
+  const bool only_home = first == protocol::kHomeSlot && walks_only_home();
   uint32_t slot = first;
   Lane* before = nullptr;
-  for (; slot < kSlotCount; ++slot) {
+  for (; slot < (only_home ? first + 1 : kSlotCount); ++slot) {
     Lane* const lane = services_.links.open_lane(static_cast<Place>(slot));
     if (lane == nullptr || (!wide_ && slot > first && lane != before)) break;
     std::vector<protocol::SlotRange>& slots = slots_of[lane];
@@ -91,11 +92,11 @@ void Scan::ask_heads(Micros now) {
   }
   if (slots_of.empty() || !reserve_room(slots_of.size(), now)) return wait_for_head(now);
   retry_.stop();
-  limit_ = begin_of(slot);
+  limit_ = begin_of(only_home ? kSlotCount : slot);
   count_reached_ = lacked_room_ = false;
   round_.clear();
   missing_ = slots_of.size();
-  for (auto& [lane, slots] : slots_of) send_call(*lane, 0, std::move(slots), command());
+  for (auto& [lane, slots] : slots_of) send_call(*lane, only_home ? kHomeCall : 0, std::move(slots), command());
 }
 
 // The slot at the cursor has no head at the moment. The client gets the elements found so far; without any progress it

@@ -254,10 +254,10 @@ class Scene {
 
   // Sends a router's command for many slots. slots_answers() returns the answers so far.
   void ask_slots(ConnId conn, std::initializer_list<std::string_view> words,
-                 std::vector<protocol::SlotRange> slots = {{0, kSlotCount - 1}}) {
+                 std::vector<protocol::SlotRange> slots = {{0, kSlotCount - 1}}, uint16_t flags = 0) {
     std::string command;
     protocol::append_request(command, words);
-    send(conn, protocol::FrameType::slots_request, protocol::SlotsRequest{9, 0, 0, std::move(slots)}, command);
+    send(conn, protocol::FrameType::slots_request, protocol::SlotsRequest{9, 0, flags, std::move(slots)}, command);
   }
   struct SlotsAnswer {
     std::vector<protocol::SlotRange> slots;

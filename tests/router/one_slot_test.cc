@@ -46,6 +46,32 @@ TEST_CASE_METHOD(OneSlotRig, "Router without sharding: a flush that meets other 
   CHECK(read(client) == "+OK\r\n");
 }
 
+TEST_CASE_METHOD(OneSlotRig, "Router without sharding: a walk asks only the home and the locks", "[one-redis]") {
+  const auto [command, of_home, of_locks, all] =
+      GENERATE(Catch::Generators::table<const char*, const char*, const char*, const char*>(
+          {{"DBSIZE\r\n", ":2\r\n", ":1\r\n", ":3\r\n"},
+           {"KEYS *\r\n", "*1\r\n$1\r\na\r\n", "*0\r\n", "*1\r\n$1\r\na\r\n"},
+           {"SCAN 0\r\n", "*2\r\n$1\r\n0\r\n*1\r\n$1\r\na\r\n", "*2\r\n$1\r\n0\r\n*0\r\n",
+            "*2\r\n$1\r\n0\r\n*1\r\n$1\r\na\r\n"}}));
+  send(client, command);
+  const test::ArrivedCall call = calls(1).at(0);
+  CHECK(call.header.slots == std::vector<protocol::SlotRange>{{0, 0}});
+  CHECK((call.header.flags & protocol::kOnlySlot) != 0);
+  answer(1, call, of_home);
+  reply(kNoMember, requests(kNoMember).at(0).header.id, of_locks, 0);
+  CHECK(read(client) == all);
+  CHECK(calls(2).empty());
+}
+
+TEST_CASE_METHOD(OneSlotRig, "Router without sharding: a walk that meets other rules asks all heads", "[one-redis]") {
+  send(client, "DBSIZE\r\n");
+  reply(kNoMember, requests(kNoMember).at(0).header.id, ":0\r\n", 0);
+  answer(1, calls(1).at(0), "", std::vector<protocol::SlotRange>());
+  publish(table({1, 2}));
+  for (const MemberId node : {1u, 2u}) answer(node, calls(node).at(0), ":2\r\n");
+  CHECK(read(client) == ":4\r\n");
+}
+
 TEST_CASE_METHOD(OneSlotRig, "Router without sharding: writes and messages stream in their order",
                  "[messages-in-line]") {
   send(client, "SET a 1\r\nPUBLISH b 1\r\nSET c 1\r\nPUBLISH d 1\r\nGET e\r\n");

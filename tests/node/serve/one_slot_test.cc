@@ -46,6 +46,16 @@ TEST_CASE("Node without sharding: a flush of the only slot is misplaced under ot
   CHECK(head.replies(head.link) == Said{"1 0 1 +OK\r\n", "2 6 1 "});
 }
 
+TEST_CASE("Node without sharding: a walk of the only slot is not answered under other rules", "[one-redis]") {
+  OneSlotServer head;
+  head.ask_slots(head.link, {"DBSIZE"}, {{0, 0}}, protocol::kOnlySlot);
+  CHECK(head.slots_answers(head.link).at(0).slots.size() == 1);
+  head.next_rules.emplace();
+  head.table(1, {kSelf});
+  head.ask_slots(head.link, {"DBSIZE"}, {{0, 0}}, protocol::kOnlySlot);
+  CHECK(head.slots_answers(head.link).back().slots.empty());
+}
+
 TEST_CASE("Node without sharding: a flush in a transaction changes no other slot", "[one-redis]") {
   OneSlotServer head;
   head.write_bytes(work({{"SET", "a", "1"}, {"FLUSHALL"}, {"INCR", "a"}}),

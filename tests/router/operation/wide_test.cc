@@ -84,9 +84,13 @@ TEST_CASE("Router.RANDOMKEY: a key of somebody who has one, null when nobody has
   TwoNodes pair;
   pair.rig.request(pair.client, {"RANDOMKEY"});
   pair.rig.answer(1, pair.call(1), "$-1\r\n");
-  pair.locks("$-1\r\n");
   pair.rig.answer(2, pair.call(2), "$1\r\nb\r\n");
   CHECK(pair.rig.read(pair.client) == "$1\r\nb\r\n");
+  CHECK(pair.rig.requests(kNoMember).empty());
+  pair.rig.request(pair.client, {"RANDOMKEY"});
+  for (const MemberId node : {1u, 2u}) pair.rig.answer(node, pair.call(node), "$-1\r\n");
+  pair.locks("$6\r\nlock:a\r\n");
+  CHECK(pair.rig.read(pair.client) == "$6\r\nlock:a\r\n");
   pair.rig.request(pair.client, {"RANDOMKEY"});
   for (const MemberId node : {1u, 2u}) pair.rig.answer(node, pair.call(node), "$-1\r\n");
   pair.locks("$-1\r\n");
