@@ -193,9 +193,9 @@ void Diagnostics::info(std::string_view section, session::InfoWriter& out) const
     out.field("chainring_nodes_linked", static_cast<int64_t>(links_.open_node_lanes().size()));
     out.field("chainring_outstanding", static_cast<int64_t>(dispatcher_.outstanding()));
     out.field("chainring_parked_bytes", static_cast<int64_t>(dispatcher_.parked_bytes()));
-    const auto& of_port = clients_.statistics().sum().numbers;
-    out.field("chainring_reads_from_heads", of_port[session::PortFigures::kReadsFromHeads]);
-    out.field("chainring_reads_from_others", of_port[session::PortFigures::kReadsFromOthers]);
+    const session::PortStatistics& of_port = clients_.statistics();
+    out.field("chainring_reads_from_heads", of_port.number(session::PortFigures::kReadsFromHeads));
+    out.field("chainring_reads_from_others", of_port.number(session::PortFigures::kReadsFromOthers));
     for (const Lane* const lane : links_.open_node_lanes()) {
       const protocol::AnswerTimes reads = lane->times().recent(false);
       const protocol::AnswerTimes writes = lane->times().recent(true);

@@ -181,6 +181,7 @@ std::string WideMerge::take() {
 void NodeFigures::add(std::string_view section, std::string_view text, std::string_view host) {
   if (section == kSlotStats) return add_slots(text);
   if (section == kPassedOn) return answers_.push_back(std::string(text));
+  std::map<std::string, int64_t, std::less<>>* figures = nullptr;
   while (!text.empty()) {
     const size_t end = std::min(text.find('\n'), text.size());
     std::string_view line = text.substr(0, end);
@@ -194,7 +195,9 @@ void NodeFigures::add(std::string_view section, std::string_view text, std::stri
       add_database(name, value);
     } else if (const std::optional<int64_t> number = parse_int(value)) {
       if (name == "total_system_memory" && !hosts_.emplace(host).second) continue;
-      int64_t& figure = sections_[std::string(section)][std::string(name)];
+      if (figures == nullptr) figures = &sections_[std::string(section)];
+      const auto known = figures->find(name);
+      int64_t& figure = known != figures->end() ? known->second : (*figures)[std::string(name)];
       const bool is_no_sum = name.starts_with("number_of_") || name == "active_defrag_running";
       figure = is_no_sum ? std::max(figure, *number) : figure + *number;
     }

@@ -1,5 +1,6 @@
 // INFO: the fields that every role has. The Backend adds its own fields to each section.
 #include <algorithm>
+#include <charconv>
 #include <cstdio>
 
 #include "base/release.h"
@@ -12,22 +13,22 @@
 namespace chainring::session {
 namespace {
 
+std::string with_decimals(int decimals, double value) {
+  std::array<char, 32> text;
+  const auto [end, failure] = std::to_chars(text.begin(), text.end(), value, std::chars_format::fixed, decimals);
+  ASSERT(failure == std::errc(), "no figure has that many digits");
+  return {text.begin(), end};
+}
+
 std::string human_bytes(int64_t bytes) {
   constexpr std::array<char, 5> kUnits = {'K', 'M', 'G', 'T', 'P'};
   if (bytes < 1024) return concat(bytes, 'B');
   double scaled = static_cast<double>(bytes) / 1024;
   size_t unit = 0;
   for (; scaled >= 1024 && unit + 1 < kUnits.size(); ++unit) scaled /= 1024;
-  std::array<char, 32> text;
-  std::snprintf(text.data(), text.size(), "%.2f%c", scaled, kUnits[unit]);
-  return text.data();
+  return with_decimals(2, scaled) + kUnits[unit];
 }
 
-std::string with_decimals(int decimals, double value) {
-  std::array<char, 32> text;
-  std::snprintf(text.data(), text.size(), "%.*f", decimals, value);
-  return text.data();
-}
 std::string two_decimals(double value) { return with_decimals(2, value); }
 std::string three_decimals(double value) { return with_decimals(3, value); }
 
@@ -47,7 +48,7 @@ std::string seconds(Micros duration) {
   return text.data();
 }
 
-int64_t of_port(const Clients& clients, PortFigures::Number which) { return clients.statistics().sum().numbers[which]; }
+int64_t of_port(const Clients& clients, PortFigures::Number which) { return clients.statistics().number(which); }
 
 void server(Clients& clients, InfoWriter& out) {
   constexpr int64_t kSecondsPerDay = 86400;
@@ -153,7 +154,7 @@ void persistence(Clients& clients, InfoWriter& out) {
 }
 
 void stats(Clients& clients, InfoWriter& out) {
-  const Counters& counters = clients.statistics().sum().counters;
+  const Counters& counters = clients.statistics().counters();
   const auto count = [&](std::string_view name, uint64_t value) { out.field(name, static_cast<int64_t>(value)); };
   count("total_connections_received", counters.connections);
   count("total_commands_processed", counters.commands);
@@ -213,7 +214,7 @@ void cpu(Clients& clients, InfoWriter& out) {
 }
 
 void command_stats(Clients& clients, InfoWriter& out) {
-  const Counters& counters = clients.statistics().sum().counters;
+  const Counters& counters = clients.statistics().counters();
   for (const protocol::CommandSpec& command : protocol::command_table()) {
     const auto id = static_cast<size_t>(command.id);
     const uint64_t calls = counters.calls[id];
@@ -226,7 +227,7 @@ void command_stats(Clients& clients, InfoWriter& out) {
 }
 
 void error_stats(Clients& clients, InfoWriter& out) {
-  for (const auto& [code, count] : clients.statistics().sum().counters.errors()) {
+  for (const auto& [code, count] : clients.statistics().counters().errors()) {
     out.field(concat("errorstat_", code), concat("count=", count));
   }
 }
@@ -237,7 +238,7 @@ void latency_stats(Clients& clients, InfoWriter& out) {
   const auto percentiles = parse_percentiles(settings.text(Setting::latency_tracking_info_percentiles));
   ASSERT(percentiles.has_value(), "the value was checked when it was set");
   for (const protocol::CommandSpec& command : protocol::command_table()) {
-    const LatencyHistogram* const durations = clients.statistics().sum().counters.durations_of(command.id);
+    const LatencyHistogram* const durations = clients.statistics().counters().durations_of(command.id);
     if (durations == nullptr) continue;
     std::string values;
     for (const double percentile : *percentiles) {

@@ -190,7 +190,7 @@ void write_histogram(const LatencyHistogram& counts, protocol::ReplyWriter& repl
 
 void histogram(CommandContext& call) {
   call.clients.statistics().add_up();
-  const Counters& counters = call.clients.statistics().sum().counters;
+  const Counters& counters = call.clients.statistics().counters();
   std::vector<const protocol::CommandSpec*> shown;
   const auto add = [&](const protocol::CommandSpec& command) {
     const bool known = std::find(shown.begin(), shown.end(), &command) != shown.end();

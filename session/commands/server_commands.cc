@@ -1,5 +1,6 @@
 // COMMAND, CONFIG, INFO, TIME, ROLE, WAIT, LOLWUT, MEMORY DOCTOR and every HELP.
 #include <algorithm>
+#include <map>
 
 #include "base/release.h"
 #include "peer/secret.h"
@@ -39,20 +40,23 @@ const SettingSpec* find_own_setting(std::string_view name, const Settings& setti
 
 void config_get(CommandContext& call) {
   const Settings& settings = call.clients.env().settings;
-  std::vector<std::pair<std::string_view, std::string_view>> found;
-  const auto add_if_wanted = [&](std::string_view name, const SettingSpec& spec) {
-    const auto patterns = call.args.subspan(2);
-    const bool wanted = std::any_of(patterns.begin(), patterns.end(), [&](std::string_view pattern) {
-      return protocol::glob_match(pattern, name, protocol::GlobCase::ignored);
-    });
-    if (wanted && is_shown(spec, call.clients.env())) found.emplace_back(name, settings.text(spec.id));
-  };
-  for (const SettingSpec& spec : setting_table()) add_if_wanted(spec.name, spec);
-  for (const SettingAlias& alias : setting_aliases()) add_if_wanted(alias.name, *find_setting(alias.name));
+  const auto table = setting_table();
+  const auto aliases = setting_aliases();
+  const auto name_at = [&](size_t at) { return at < table.size() ? table[at].name : aliases[at - table.size()].name; };
+  std::map<size_t, Setting> found;  // by their places in the two lists
+  for (const std::string_view pattern : call.args.subspan(2)) {
+    protocol::Glob glob(pattern, protocol::GlobCase::ignored);
+    const bool is_name = pattern.find_first_of("*?[\\") == std::string_view::npos;
+    for (size_t at = 0; at < table.size() + aliases.size(); ++at) {
+      if ((is_name && pattern.size() != name_at(at).size()) || !glob.matches(name_at(at))) continue;
+      const SettingSpec& spec = table[at < table.size() ? at : static_cast<size_t>(aliases[at - table.size()].setting)];
+      if (is_shown(spec, call.clients.env())) found.emplace(at, spec.id);
+    }
+  }
   call.reply.map(found.size());
-  for (const auto& [name, value] : found) {
-    call.reply.bulk(name);
-    call.reply.bulk(value);
+  for (const auto& [at, id] : found) {
+    call.reply.bulk(name_at(at));
+    call.reply.bulk(settings.text(id));
   }
 }
 

@@ -55,13 +55,14 @@ Micros PortStatistics::started_at() const {
   return board_ == nullptr ? clients_.facts().started_at : board_->facts().started_at;
 }
 
-PortFigures PortStatistics::own_figures() const {
+const Counters& PortStatistics::counters() const {
+  return board_ == nullptr ? clients_.connections().counters() : sum_.counters;
+}
+
+std::array<int64_t, PortFigures::kNumberCount> PortStatistics::own_numbers() const {
   Connections& connections = clients_.connections();
-  PortFigures own;
-  add_counters(own.counters, bytes_of_counters(inherited_.counters));
-  add_counters(own.counters, bytes_of_counters(connections.counters()));
-  own.numbers = inherited_.numbers;
-  const auto add = [&own](PortFigures::Number which, auto value) { own.numbers[which] += static_cast<int64_t>(value); };
+  auto own = inherited_.numbers;
+  const auto add = [&own](PortFigures::Number which, auto value) { own[which] += static_cast<int64_t>(value); };
   if (const ProcessFigures* const process = clients_.facts().figures) {
     add(PortFigures::kCpuUser, process->cpu_user);
     add(PortFigures::kCpuSystem, process->cpu_system);
@@ -87,13 +88,15 @@ PortFigures PortStatistics::own_figures() const {
 
 [[gnu::noinline]] void PortStatistics::post() {
   post_at_ = clients_.env().now.mono + kPostEvery;
-  const PortFigures own = own_figures();
-  board_->post(encode(BoardPost{resets_, own.numbers, bytes_of_counters(own.counters), encode(nodes_)}));
+  Counters own;
+  add_counters(own, bytes_of_counters(inherited_.counters));
+  add_counters(own, bytes_of_counters(clients_.connections().counters()));
+  board_->post(encode(BoardPost{resets_, own_numbers(), bytes_of_counters(own), encode(nodes_)}));
 }
 
 void PortStatistics::add_up() {
   if (board_ == nullptr) {
-    sum_ = own_figures();
+    sum_.numbers = own_numbers();
     return;
   }
   post();

@@ -46,7 +46,9 @@ class PortStatistics {
   [[nodiscard]] Micros started_at() const;  // monotonic
 
   void add_up();
-  [[nodiscard]] const PortFigures& sum() const { return sum_; }  // as of the last add_up()
+  // REQUIRES for both: add_up() was called in this turn.
+  [[nodiscard]] int64_t number(PortFigures::Number which) const { return sum_.numbers[which]; }
+  [[nodiscard]] const Counters& counters() const;
   // Of this process, in bytes. Counting it visits all clients, so the more there are, the longer a count is kept.
   [[nodiscard]] size_t client_memory();
   // Call it before new readings are noted in nodes().
@@ -65,7 +67,7 @@ class PortStatistics {
  private:
   static constexpr Micros kPostEvery = 100 * kMicrosPerMilli;
 
-  [[nodiscard]] PortFigures own_figures() const;
+  [[nodiscard]] std::array<int64_t, PortFigures::kNumberCount> own_numbers() const;
   void post();
 
   Clients& clients_;
