@@ -215,25 +215,31 @@ Micros Grants::next_round() const {
 
 // One read round confirms the leadership for all heartbeats and requests that arrived before it began [lease-grant].
 void Grants::begin_round() {
-  Round round{{}, locks_.take_round(), env_.now.mono};
-  if (round.requests == 0 && env_.now.mono < next_round()) return;
+  Round round{{}, locks_.take_round(), shared_.take_round(), env_.now.mono};
+  if (round.requests == 0 && round.script_reads == 0 && env_.now.mono < next_round()) return;
   check_running_backup();
   round.grants = std::exchange(pending_grants_, {});
   next_round_at_ = env_.now.mono + env_.micros(Setting::heartbeat_ms) / kRoundsPerHeartbeatMax;
   if (const auto context = group_.begin_read()) {
     rounds_.emplace(*context, std::move(round));
   } else {
-    locks_.lost();
+    lose_round();
   }
+}
+
+void Grants::lose_round() {
+  locks_.lost();
+  shared_.lost();
 }
 
 void Grants::end_round(uint64_t context, bool confirmed) {
   const auto round = rounds_.extract(context);
   if (round.empty()) return;
-  if (!confirmed) return locks_.lost();
+  if (!confirmed) return lose_round();
   user_feed_.note_confirmed(round.mapped().began_at);
   for (const PendingGrant& pending : round.mapped().grants) grant(pending.conn, pending.heartbeat);
   locks_.confirmed(round.mapped().requests);
+  shared_.confirmed(round.mapped().script_reads);
 }
 
 void Grants::grant(ConnId conn, const protocol::Heartbeat& heartbeat) {

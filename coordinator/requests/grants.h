@@ -47,7 +47,8 @@ class Grants {
   };
   struct Round {
     std::vector<PendingGrant> grants;
-    uint64_t requests = 0;  // the id that LockService::take_round() returned; 0: none
+    uint64_t requests = 0;      // the id that LockService::take_round() returned; 0: none
+    uint64_t script_reads = 0;  // the same of SharedRequests
     Micros began_at = 0;
   };
   // A node whose registration was proposed.
@@ -58,6 +59,7 @@ class Grants {
   };
 
   [[nodiscard]] Micros next_round() const;
+  void lose_round();
   void grant(ConnId conn, const protocol::Heartbeat& heartbeat);
   void send_grant(ConnId conn, MemberId member, Micros sent_at, const protocol::Readiness& readiness,
                   bool with_backups = false);

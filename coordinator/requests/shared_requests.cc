@@ -152,7 +152,20 @@ void SharedRequests::run(LeaderRequest request) {
   }
   const std::string_view refusal = request.spec->has(protocol::kWrite) ? replies_.write_refusal(request) : "";
   if (!refusal.empty()) return propose(Result<ScriptsEntry>(Status(ErrorCode::invalid_argument, std::string(refusal))));
-  propose(plan_scripts(request.command(), state_.scripts().catalogue()));
+  Result<ScriptsEntry> entry = plan_scripts(request.command(), state_.scripts().catalogue());
+  // A proposed entry may be from the same client, so the log has to order the read behind it [client-order].
+  const bool needs_log = !entry.ok() || entry->verb != ScriptsVerb::read || !proposed_.empty() ||
+                         pending_.request_bytes >= static_cast<uint64_t>(replies_.budget().in_flight);
+  if (needs_log) return propose(std::move(entry));
+  reads_.push_back({++last_read_, request.origin, state_.scripts().read(request.command(), longest_function())});
+  pending_.request_bytes += sizeof(Read) + reads_.back().reply.size();
+}
+
+void SharedRequests::confirmed(uint64_t round) {
+  for (; !reads_.empty() && reads_.front().number <= round; reads_.pop_front()) {
+    pending_.request_bytes -= sizeof(Read) + reads_.front().reply.size();
+    replies_.done(reads_.front().origin, reads_.front().reply);
+  }
 }
 
 // A retry gets the answer that its first copy got, so its entry need not say anything.
@@ -350,6 +363,7 @@ void SharedRequests::abort_requests() {
     replies_.answer(one.origin, ReplyStatus::not_leader, {});
   for (const auto& [index, one] : std::exchange(proposed_, {}))
     replies_.answer(one.request.origin, ReplyStatus::unsettled, {});
+  for (const Read& one : std::exchange(reads_, {})) replies_.answer(one.origin, ReplyStatus::not_leader, {});
   pending_ = {};
   propagation_.abort_requests();
 }

@@ -46,6 +46,12 @@ class SharedRequests {
   void tick() { propagation_.tick(); }  // answers the commands whose change all processes know
   [[nodiscard]] Micros next_tick() const;
   void abort_requests();  // at the end of the term
+  // Reads of the scripts wait for a round that confirms the leadership. These three are as in LockService.
+  [[nodiscard]] uint64_t take_round() {
+    return std::exchange(asked_read_, last_read_) == last_read_ || reads_.empty() ? 0 : last_read_;
+  }
+  void confirmed(uint64_t round);
+  void lost() { asked_read_ = 0; }
 
   // With the scripts that a node has asked for at that time of its own.
   void send(ConnId conn, Micros asked_at = 0, const std::vector<std::string>& wanted_scripts = {});
@@ -67,6 +73,12 @@ class SharedRequests {
     Pending pending;
   };
 
+  struct Read {
+    uint64_t number = 0;
+    Origin origin;
+    std::string reply;
+  };
+
   template <class Entry>
   raft::Index propose(LeaderRequest request, Result<Entry> entry);
   void answer(const LeaderRequest& request, const RequestOutcome& outcome);
@@ -85,7 +97,10 @@ class SharedRequests {
   Propagation propagation_;
   std::deque<LeaderRequest> user_changes_;  // they wait, because each is worked out from the result of the one before
   std::map<raft::Index, Proposed> proposed_;
-  Pending pending_;  // of all these
+  std::deque<Read> reads_;
+  uint64_t last_read_ = 0;
+  uint64_t asked_read_ = 0;  // the last one for which a round has begun
+  Pending pending_;          // of all these
   uint64_t sent_revision_ = state_.shared_revision();
   protocol::ScriptsVersion sent_scripts_ = state_.scripts().version();
   ScriptFeed script_feed_;

@@ -20,7 +20,7 @@ namespace chainring::coordinator {
 // Whether nodes have to forget something before the command is answered.
 [[nodiscard]] bool takes_scripts_back(protocol::CommandId command);
 // The entry for SCRIPT or FUNCTION. Compiles what it brings, so the leader alone calls it. An error is the text for the
-// client. Commands that only read become entries as well: their answer is what the log says there.
+// client. Commands that only read get an entry too, for when the log has to order them.
 // `loaded`: what is there at present.
 [[nodiscard]] Result<ScriptsEntry> plan_scripts(const LockCommand& command, const engine::Catalogue& loaded);
 

@@ -56,6 +56,17 @@ TEST_CASE_METHOD(Elections, "Terms: a request that waits is answered when the te
   CHECK_THAT(client.received(), Catch::Contains("-NOTLEADER"));
 }
 
+TEST_CASE_METHOD(Elections, "Terms: a read of the scripts takes no entry, but a majority", "[shared-scripts]") {
+  DirectClient& client = DirectClient::connect(world, leader()->port());
+  const auto last_index = [&] { return leader()->replica()->core()->log().last_index(); };
+  const raft::Index before = last_index();
+  for (int i = 0; i < 20; ++i) REQUIRE(client.ask(world, "SCRIPT EXISTS abc") == "*1\r\n:0\r\n");
+  CHECK(last_index() < before + 10);
+  client.send("SCRIPT EXISTS abc");
+  depose_leader();
+  CHECK_THAT(client.received(), Catch::Contains("-NOTLEADER"));
+}
+
 TEST_CASE_METHOD(Elections, "Terms: a follower gives help, and refers other requests to the leader") {
   DirectClient& client = DirectClient::connect(world, coordinator((leader_index() + 1) % 3)->port());
   CHECK_THAT(client.ask(world, "RING HELP"), Catch::Contains("\r\n+STATUS"));
