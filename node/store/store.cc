@@ -330,6 +330,7 @@ bool Store::has_turn(const Execution& execution, const RequestKeys& keys) {
 [[gnu::always_inline]] inline void Store::run(const Execution& execution, RequestKeys& keys) {
   const std::array here = {protocol::SlotRange{execution.slot, execution.slot}};
   engine::ExecContext context = context_for(execution);
+  context.members_may_compute = !chains_.stream().is_on();
   if (may_take_long(execution, keys)) return executions.start(execution, context, keys.hashes(), false);
   context.slots = here;                             // for FLUSHALL
   context.may_keep_results = !memory.is_standby();  // the follower's next change would not discard such a result
@@ -417,7 +418,7 @@ void Store::watch(const Execution& execution, const RequestKeys& keys) {
   const Slot slot = execution.slot;
   const Millis now = chains_.execution_time(slot, execution.now);
   expire_watched(slot, keys.hashes(), now);
-  const Sequence needs = chains_.rests_on(slot, keys.hashes());
+  const Sequence needs = committer.rests_on(execution, keys.hashes());
   reply_.clear();
   protocol::ReplyWriter(reply_, execution.resp)
       .bulk(watches.watch(execution, keys.hashes(), needs, expiry_stop.limit(now)));
@@ -457,6 +458,7 @@ Store::Outcome Store::execute(const protocol::Transaction& transaction, const Re
   const Slot slot = requested.slot;
   engine::ExecContext context = context_for(requested);
   context.may_keep_results = !memory.is_standby();
+  context.members_may_compute = !chains_.stream().is_on();
   std::vector<uint64_t> watched;
   Watches::add_watched_keys(transaction.marks, watched);
   expire_watched(slot, watched, context.now);
