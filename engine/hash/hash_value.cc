@@ -311,12 +311,16 @@ bool HashValue::set_deadline(std::string_view field, Millis deadline) {
 
 void HashValue::become_listpackex() {
   Listpack pack(Listpack::make());
+  Listpack::Batch batch;
   HashIterator all(value_);
   for (Field field; all.next(field);) {
-    pack.append(field.field);
-    pack.append(field.value);
-    pack.append("0");
+    for (const std::string_view text : {field.field, field.value, std::string_view("0")}) {
+      if (batch.add(text, SIZE_MAX)) continue;
+      pack.insert(Listpack::kEnd, std::exchange(batch, {}));
+      pack.append(text);
+    }
   }
+  pack.insert(Listpack::kEnd, batch);
   Listpack::free(value_.data);
   value_ = {Encoding::listpackex, pack.data()};
 }

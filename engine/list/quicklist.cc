@@ -183,9 +183,28 @@ Quicklist::Location Quicklist::insert(Location before, std::string_view text, co
   return {before.group, before.block, before.offset + 1, pack.next(at)};
 }
 
+Quicklist::Location Quicklist::fill(Location before, ListTexts& texts, const BlockLimit& limit) {
+  Block& block = writable(before);
+  Listpack pack = block.pack();
+  const size_t room = limit.bytes - std::min<size_t>(limit.bytes, pack.total_bytes());
+  Listpack::Batch batch;
+  std::string_view text;
+  for (ListTexts rest = texts;
+       size_t{block.size} + batch.size() < limit.elements && rest.next(text) && batch.add(text, room);)
+    texts = rest;
+  if (batch.size() == 0) return before;
+  block_bytes_ -= pack.memory_bytes();
+  const Listpack::Position after = pack.insert(before.at, batch);
+  block_bytes_ += pack.memory_bytes();
+  block = {pack.data(), block.size + batch.size()};
+  groups_[before.group].size += batch.size();
+  size_ += batch.size();
+  return {before.group, before.block, before.offset + batch.size(), after};
+}
+
 void Quicklist::insert(uint64_t index, ListTexts texts, const BlockLimit& limit) {
   Location before = place_for(index);
-  for (std::string_view text; texts.next(text);) before = insert(before, text, limit);
+  for (std::string_view text; texts.next(text);) before = fill(insert(before, text, limit), texts, limit);
 }
 
 void Quicklist::assign(uint64_t index, std::string_view text, const BlockLimit& limit) {
@@ -320,7 +339,7 @@ size_t Quicklist::free_some(size_t elements_max) {
     --blocks_;
     size_ -= block.size;
     group.size -= block.size;
-    freed += block.size;
+    freed += std::min(block.size, Listpack::kFreedLikeElements);
     if (group.blocks.empty()) groups_.pop_back();
   }
   return freed;

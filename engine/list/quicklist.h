@@ -68,7 +68,7 @@ class Quicklist {
 
   // The listpack, when there is a single one and the limit allows it; else nullptr. The list is empty afterwards.
   [[nodiscard]] void* take_single_block(const BlockLimit& limit);
-  // Frees blocks from the end on, with about `elements_max` elements. Returns the number of elements.
+  // Frees blocks from the end on, until that has cost as much as about `elements_max` elements. Returns that cost.
   size_t free_some(size_t elements_max);
 
  private:
@@ -82,6 +82,8 @@ class Quicklist {
   [[nodiscard]] Location place_for(uint64_t index) const;
   // Returns the place behind the new element.
   Location insert(Location before, std::string_view text, const BlockLimit& limit);
+  // Takes from `texts` those that fit into the block of the place. Returns the place after them.
+  Location fill(Location before, ListTexts& texts, const BlockLimit& limit);
   [[nodiscard]] bool has_room(const Location& where, std::string_view text, const BlockLimit& limit) const;
   // Another place between the same elements, where the text has room.
   [[nodiscard]] Location make_room(Location before, std::string_view text, const BlockLimit& limit);

@@ -1,5 +1,6 @@
 #include "engine/packed/listpack.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cstdlib>
 #include <cstring>
@@ -12,17 +13,11 @@
 namespace chainring::engine {
 namespace {
 
-constexpr uint32_t kHeaderBytes = 6;
-constexpr uint8_t kTerminator = 0xff;
 constexpr uint16_t kUnknownCount = UINT16_MAX;
 constexpr size_t kIntegerTextMax = 20;
 constexpr size_t kBytesMax = size_t{1} << 30;
 
-// The first byte tells an element's kind. Of some kinds it has a part of the length or of the integer too.
-constexpr uint8_t kText32 = 0xf0, kInteger16 = 0xf1, kInteger24 = 0xf2, kInteger32 = 0xf3, kInteger64 = 0xf4;
-// These two exist only in memory: an element that is a pointer to a long text, and the bit in the header's total bytes
-// that says that there is such an element.
-constexpr uint8_t kSharedText = 0xf5;
+// This bit in the header's total bytes says that an element is a pointer to a long text. It exists only in memory.
 constexpr uint32_t kSharesBit = uint32_t{1} << 31;
 constexpr uint32_t kSharedStartBytes = 1 + sizeof(void*);
 
@@ -37,86 +32,11 @@ void store(uint8_t* at, Int value) {
   std::memcpy(at, &value, sizeof value);
 }
 
-// How an element begins: its kind with the length of its text, or the whole integer.
-struct Start {
-  uint8_t bytes[9];
-  uint8_t size = 0;
-  void add(uint64_t value, int count) {
-    for (int i = 0; i < count; ++i) bytes[size++] = static_cast<uint8_t>(value >> (8 * i));
-  }
-  // A start has mostly one byte, for which a loop costs less than a call of memcmp().
-  [[nodiscard]] bool is_at(const uint8_t* element) const {
-    for (uint8_t i = 0; i < size; ++i) {
-      if (element[i] != bytes[i]) return false;
-    }
-    return true;
-  }
-};
-
-Start start_of_integer(int64_t value) {
-  Start start;
-  const auto bits = static_cast<uint64_t>(value);
-  if (value >= 0 && value < 128) {
-    start.add(bits, 1);
-  } else if (value >= -4096 && value < 4096) {
-    start.add(0xc0 | ((bits >> 8) & 0x1f), 1);
-    start.add(bits, 1);
-  } else if (value == static_cast<int16_t>(value)) {
-    start.add(kInteger16, 1);
-    start.add(bits, 2);
-  } else if (value >= -(1 << 23) && value < (1 << 23)) {
-    start.add(kInteger24, 1);
-    start.add(bits, 3);
-  } else if (value == static_cast<int32_t>(value)) {
-    start.add(kInteger32, 1);
-    start.add(bits, 4);
-  } else {
-    start.add(kInteger64, 1);
-    start.add(bits, 8);
-  }
-  return start;
-}
-
-inline Start start_of_text(size_t size) {
-  Start start;
-  if (size < 64) {
-    start.add(0x80 | size, 1);
-  } else if (size < 4096) {
-    start.add(0xe0 | size >> 8, 1);
-    start.add(size, 1);
-  } else {
-    start.add(kText32, 1);
-    start.add(size, 4);
-  }
-  return start;
-}
-
-// An element to be written: its start, and the text behind it unless it is an integer.
-struct Encoded {
-  explicit Encoded(int64_t value) : start(start_of_integer(value)) {}
-  explicit Encoded(std::string_view value) {
-    if (value.size() <= kIntegerTextMax) {
-      if (const auto integer = parse_int(value)) {
-        start = start_of_integer(*integer);
-        return;
-      }
-    }
-    start = start_of_text(value.size());
-    text = value;
-  }
-  [[nodiscard]] size_t size() const { return start.size + text.size(); }
-  [[nodiscard]] std::string_view start_bytes() const {
-    return {reinterpret_cast<const char*>(start.bytes), start.size};
-  }
-  Start start;
-  std::string_view text;
-};
-
 // The size of an element stands behind it, seven bits a byte, so that it can be read from behind.
 constexpr uint32_t size_bytes(size_t size) {
   return size < 128 ? 1 : size < 16383 ? 2 : size < 2097151 ? 3 : size < 268435455 ? 4 : 5;
 }
-void write_size(uint8_t* at, size_t size) {
+inline void write_size(uint8_t* at, size_t size) {
   const uint32_t count = size_bytes(size);
   for (uint32_t i = 0; i < count; ++i) {
     const auto bits = static_cast<uint8_t>(size >> (7 * (count - 1 - i)) & 0x7f);
@@ -124,101 +44,150 @@ void write_size(uint8_t* at, size_t size) {
   }
 }
 
-// The bytes of the start and of the text, without the size behind them. 0 when the first byte begins no element.
-struct Extent {
-  uint32_t start = 0;
-  uint64_t text = 0;
-};
-Extent extent_of_other(const uint8_t* at) {
-  const uint8_t first = *at;
-  if (first < 0xe0) return {2, 0};
-  if (first < 0xf0) return {2, (first & 0x0fu) << 8 | at[1]};
-  switch (first) {
-    case kText32:
-      return {5, load<uint32_t>(at + 1)};
-    case kInteger16:
-      return {3, 0};
-    case kInteger24:
-      return {4, 0};
-    case kInteger32:
-      return {5, 0};
-    case kInteger64:
-      return {9, 0};
-    case kSharedText:
-      return {kSharedStartBytes, 0};
-    default:
-      return {};
+}  // namespace
+
+// An element to be written. It starts with its kind and either the length of its text or the whole integer.
+struct Listpack::Encoded {
+  Encoded() = default;
+  explicit Encoded(int64_t value) { start_integer(value); }
+  [[gnu::always_inline]] explicit Encoded(std::string_view value) {
+    if (value.size() <= kIntegerTextMax) {
+      if (const auto integer = parse_int(value)) {
+        start_integer(*integer);
+        return;
+      }
+    }
+    text = value;
+    if (text.size() < 64) {
+      start(kShortText | text.size(), 0, 0);
+    } else if (text.size() < 4096) {
+      start(kText12 | text.size() >> 8, text.size(), 1);
+    } else {
+      start(kText32, text.size(), 4);
+    }
   }
+
+  void start(uint64_t first_byte, uint64_t number, uint32_t bytes) {
+    first = static_cast<uint8_t>(first_byte);
+    rest = number;
+    rest_bytes = bytes;
+  }
+  void start_integer(int64_t value) {
+    const auto bits = static_cast<uint64_t>(value);
+    if (value >= 0 && value < 128) return start(bits, 0, 0);
+    if (value >= -4096 && value < 4096) return start(kInteger13 | (bits >> 8 & 0x1f), bits, 1);
+    if (value == static_cast<int16_t>(value)) return start(kInteger16, bits, 2);
+    if (value >= -(1 << 23) && value < (1 << 23)) return start(kInteger24, bits, 3);
+    value == static_cast<int32_t>(value) ? start(kInteger32, bits, 4) : start(kInteger64, bits, 8);
+  }
+
+  [[nodiscard]] size_t size() const { return 1 + rest_bytes + text.size(); }
+  [[nodiscard]] size_t whole_bytes() const { return size() + size_bytes(size()); }
+  [[nodiscard]] uint8_t rest_byte(uint32_t index) const { return static_cast<uint8_t>(rest >> (8 * index)); }
+  // Returns the end of the start.
+  uint8_t* write_start(uint8_t* at) const {
+    *at++ = first;
+    for (uint32_t i = 0; i < rest_bytes; ++i) *at++ = rest_byte(i);
+    return at;
+  }
+  [[gnu::always_inline]] void write(uint8_t* at) const {
+    at = write_start(at);
+    if (!text.empty()) std::memcpy(at, text.data(), text.size());
+    write_size(at + text.size(), size());
+  }
+  // The names in one value often differ only at their end, so the last byte is compared first.
+  [[nodiscard]] bool is_at(const uint8_t* at) const {
+    if (*at++ != first) return false;
+    for (uint32_t i = 0; i < rest_bytes; ++i) {
+      if (*at++ != rest_byte(i)) return false;
+    }
+    return text.empty() ||
+           (at[text.size() - 1] == static_cast<uint8_t>(text.back()) && std::memcmp(at, text.data(), text.size()) == 0);
+  }
+
+  uint8_t first = 0;
+  uint32_t rest_bytes = 0;
+  uint64_t rest = 0;  // the start continues with its lowest bytes
+  std::string_view text;
+};
+
+std::string_view Listpack::long_text(const uint8_t* at) {
+  const auto* const bytes = reinterpret_cast<const char*>(at);
+  if (*at == kText32) return {bytes + 5, load<uint32_t>(at + 1)};
+  return {bytes + 2, (*at & 0x0fU) << 8 | at[1]};
 }
 
-inline Extent extent_of(const uint8_t* at) {
-  const uint8_t first = *at;
-  if (first < 0x80) return {1, 0};
-  if (first < 0xc0) return {1, first & 0x3fu};
-  return extent_of_other(at);  // than a small integer or a short text
-}
-
-// Of an element with the size behind it.
-uint32_t whole_bytes(const uint8_t* at) {
-  const Extent extent = extent_of(at);
-  const auto size = static_cast<uint32_t>(extent.start + extent.text);
+uint32_t Listpack::long_bytes(const uint8_t* at) {
+  if (*at == kSharedText) return kSharedStartBytes + size_bytes(kSharedStartBytes);
+  const auto size = static_cast<uint32_t>((*at == kText32 ? 5 : 2) + long_text(at).size());
   return size + size_bytes(size);
 }
 
-int64_t integer_at(const uint8_t* at) {
-  const uint8_t first = *at;
-  if (first < 0x80) return first;
-  if (first < 0xe0) {
-    const int64_t value = (first & 0x1f) << 8 | at[1];
-    return value < 4096 ? value : value - 8192;
+Listpack::Element Listpack::get_other(const uint8_t* at) {
+  if (*at < kText12) {
+    const int64_t value = (*at & 0x1f) << 8 | at[1];
+    return {true, value < 4096 ? value : value - 8192, {}};
   }
-  switch (first) {
+  switch (*at) {
     case kInteger16:
-      return load<int16_t>(at + 1);
+      return {true, load<int16_t>(at + 1), {}};
     case kInteger24:
-      return static_cast<int32_t>(static_cast<uint32_t>(at[1]) << 8 | static_cast<uint32_t>(at[2]) << 16 |
-                                  static_cast<uint32_t>(at[3]) << 24) >>
-             8;
+      return {true, load<int32_t>(at) >> 8, {}};
     case kInteger32:
-      return load<int32_t>(at + 1);
+      return {true, load<int32_t>(at + 1), {}};
+    case kInteger64:
+      return {true, load<int64_t>(at + 1), {}};
+    case kSharedText:
+      return {false, 0, stored_long_text(reinterpret_cast<const char*>(at + 1))};
     default:
-      return load<int64_t>(at + 1);
+      return {false, 0, long_text(at)};
   }
 }
 
-constexpr bool is_text(uint8_t first) { return (first & 0xc0) == 0x80 || (first & 0xf0) == 0xe0 || first == kText32; }
-
-// Whether bytes from elsewhere are a listpack, with every element in its place.
-bool is_listpack(std::string_view bytes) {
+bool Listpack::is_listpack(std::string_view bytes) {
   if (bytes.size() < kHeaderBytes + 1 || bytes.size() > kBytesMax) return false;
   const auto* data = reinterpret_cast<const uint8_t*>(bytes.data());
-  if (load<uint32_t>(data) != bytes.size() || data[bytes.size() - 1] != kTerminator) return false;
+  const uint8_t* const end = data + bytes.size() - 1;
+  if (load<uint32_t>(data) != bytes.size() || *end != kTerminator) return false;
   uint64_t count = 0;
-  size_t at = kHeaderBytes;
-  constexpr size_t kStartMax = 9;
-  while (at < bytes.size() - 1) {
-    uint8_t start[kStartMax] = {};
-    std::memcpy(start, data + at, std::min(kStartMax, bytes.size() - at));
-    const Extent extent = extent_of(start);
-    const uint64_t size = extent.start + extent.text;
-    if (start[0] == kSharedText) return false;
-    if (extent.start == 0 || size + size_bytes(size) > bytes.size() - 1 - at) return false;
+  for (const uint8_t* at = data + kHeaderBytes; at != end; ++count) {
+    const auto left = static_cast<size_t>(end - at);
+    if (const uint32_t whole = short_bytes(*at); whole != 0) {
+      if (whole > left || at[whole - 1] != whole - 1) return false;
+      at += whole;
+      continue;
+    }
+    const size_t start = *at == kText32 ? 5 : 2;
+    if (*at > kText32 || start > left) return false;
+    const size_t size = start + long_text(at).size();
+    if (size + size_bytes(size) > left) return false;
     uint8_t expected[5];
     write_size(expected, size);
-    if (std::memcmp(expected, data + at + size, size_bytes(size)) != 0) return false;
+    if (std::memcmp(expected, at + size, size_bytes(size)) != 0) return false;
     at += size + size_bytes(size);
-    ++count;
   }
   const uint16_t said = load<uint16_t>(data + 4);
-  return at == bytes.size() - 1 && (said == kUnknownCount || said == count);
+  return said == kUnknownCount || said == count;
 }
 
-}  // namespace
-
-std::string_view Listpack::Element::as_text(IntegerText& scratch) const {
+// Digits of 32 bits need no wide multiplication.
+[[gnu::flatten]] std::string_view Listpack::Element::as_text(IntegerText& scratch) const {
   if (!is_integer) return text;
-  const auto end = std::to_chars(scratch.bytes, scratch.bytes + sizeof scratch.bytes, integer).ptr;
+  char* const last = scratch.bytes + sizeof scratch.bytes;
+  const auto narrow = static_cast<uint32_t>(integer);
+  const char* const end = narrow == integer ? std::to_chars(scratch.bytes, last, narrow).ptr
+                                            : std::to_chars(scratch.bytes, last, integer).ptr;
   return {scratch.bytes, static_cast<size_t>(end - scratch.bytes)};
+}
+
+bool Listpack::Batch::add(std::string_view text, size_t bytes_max) {
+  const Encoded element(text);
+  const size_t used = used_ + element.whole_bytes();
+  if (used > std::min(bytes_max, bytes_.size())) return false;
+  element.write(bytes_.data() + used_);
+  used_ = static_cast<uint32_t>(used);
+  ++size_;
+  return true;
 }
 
 void* Listpack::make() {
@@ -302,11 +271,11 @@ void Listpack::write_to(Rope& out) const {
       continue;
     }
     const Encoded element(get(at).text);
-    out.append(element.start_bytes());
+    uint8_t around[9];
+    append(around, static_cast<size_t>(element.write_start(around) - around));
     out.append(element.text);
-    uint8_t size[5];
-    write_size(size, element.size());
-    append(size, size_bytes(element.size()));
+    write_size(around, element.size());
+    append(around, size_bytes(element.size()));
   }
   out.writer()(kTerminator);
 }
@@ -347,18 +316,9 @@ void Listpack::set_size(int64_t change) {
   store<uint16_t>(data_ + 4, static_cast<uint16_t>(std::min<int64_t>(count + change, kUnknownCount)));
 }
 
-Listpack::Position Listpack::first() const { return data_[kHeaderBytes] == kTerminator ? kEnd : kHeaderBytes; }
-
 Listpack::Position Listpack::last() const {
   const uint32_t end = stored_bytes() - 1;
   return end == kHeaderBytes ? kEnd : previous(end);
-}
-
-Listpack::Position Listpack::next(Position at) const {
-  const Extent extent = extent_of(data_ + at);
-  const auto size = static_cast<uint32_t>(extent.start + extent.text);
-  const Position behind = at + size + size_bytes(size);
-  return data_[behind] == kTerminator ? kEnd : behind;
 }
 
 Listpack::Position Listpack::previous(Position at) const {
@@ -388,41 +348,15 @@ Listpack::Position Listpack::at(int64_t index) const {
   return at;
 }
 
-Listpack::Element Listpack::get(Position at) const {
-  const uint8_t* data = data_ + at;
-  if (!is_text(*data)) {
-    if (*data < 0x80) return {true, *data, {}};  // the commonest integers need no call
-    if (*data == kSharedText) return {false, 0, stored_long_text(reinterpret_cast<const char*>(data + 1))};
-    return {true, integer_at(data), {}};
-  }
-  const Extent extent = extent_of(data);
-  return {false, 0, {reinterpret_cast<const char*>(data) + extent.start, extent.text}};
-}
-
 [[gnu::flatten]] Listpack::Position Listpack::find(std::string_view text, Position from, uint32_t step) const {
   const Encoded wanted(text);
-  uint32_t skip = 0;
-  while (from != kEnd) {
-    const Extent extent = extent_of(data_ + from);
-    const auto size = static_cast<uint32_t>(extent.start + extent.text);
-    if (skip == 0) {
-      const bool equal = size == wanted.size() && wanted.start.is_at(data_ + from) &&
-                         (wanted.text.empty() ||
-                          std::memcmp(data_ + from + extent.start, wanted.text.data(), wanted.text.size()) == 0);
-      if (equal) return from;
-      skip = step;
-    }
-    --skip;
-    from += size + size_bytes(size);
-    if (data_[from] == kTerminator) return kEnd;
+  while (from != kEnd && !wanted.is_at(data_ + from)) {
+    for (uint32_t i = 0; i < step && from != kEnd; ++i) from = next(from);
   }
-  return kEnd;
+  return from;
 }
 
-size_t Listpack::element_bytes(std::string_view text) {
-  const size_t size = Encoded(text).size();
-  return size + size_bytes(size);
-}
+size_t Listpack::element_bytes(std::string_view text) { return Encoded(text).whole_bytes(); }
 
 [[gnu::noinline]] void Listpack::resize_gap(Position at, size_t removed, size_t added) {
   if (removed > 0 && shares()) release_shares(at, static_cast<Position>(at + removed));
@@ -436,59 +370,59 @@ size_t Listpack::element_bytes(std::string_view text) {
   store<uint32_t>(data_, static_cast<uint32_t>(total) | (load<uint32_t>(data_) & kSharesBit));
 }
 
-void Listpack::write(Position at, size_t removed, std::string_view start, std::string_view text) {
-  const size_t size = start.size() + text.size();
-  const size_t added = size + size_bytes(size);
+void Listpack::write(Position at, size_t removed, const Encoded& element) {
+  const size_t added = element.whole_bytes();
   if (added != removed || shares()) resize_gap(at, removed, added);
-  std::memcpy(data_ + at, start.data(), start.size());
-  if (!text.empty()) std::memcpy(data_ + at + start.size(), text.data(), text.size());
-  write_size(data_ + at + size, size);
+  element.write(data_ + at);
 }
 
-Listpack::Position Listpack::insert(Position before, std::string_view text) {
-  const Encoded element(text);
+[[gnu::flatten]] Listpack::Position Listpack::insert(Position before, std::string_view text) {
   const Position at = before == kEnd ? stored_bytes() - 1 : before;
-  write(at, 0, element.start_bytes(), element.text);
+  write(at, 0, Encoded(text));
   set_size(1);
   return at;
 }
 
-Listpack::Position Listpack::insert_shared(Position before, std::string_view text) {
-  char start[kSharedStartBytes] = {static_cast<char>(kSharedText)};
-  store_long_text(start + 1, text);
+Listpack::Position Listpack::insert(Position before, const Batch& batch) {
   const Position at = before == kEnd ? stored_bytes() - 1 : before;
-  write(at, 0, {start, sizeof start}, {});
+  resize_gap(at, 0, batch.used_);
+  std::memcpy(data_ + at, batch.bytes_.data(), batch.used_);
+  set_size(batch.size_);
+  return element_or_end(at + batch.used_);
+}
+
+Listpack::Position Listpack::insert_shared(Position before, std::string_view text) {
+  Encoded pointer;
+  pointer.start(kSharedText, 0, sizeof(void*));
+  store_long_text(reinterpret_cast<char*>(&pointer.rest), text);
+  const Position at = before == kEnd ? stored_bytes() - 1 : before;
+  write(at, 0, pointer);
   store<uint32_t>(data_, stored_bytes() | kSharesBit);
   set_size(1);
   return at;
 }
 
-void Listpack::append_integer(int64_t value) {
-  write(stored_bytes() - 1, 0, Encoded(value).start_bytes(), {});
+[[gnu::flatten]] void Listpack::append_integer(int64_t value) {
+  write(stored_bytes() - 1, 0, Encoded(value));
   set_size(1);
 }
 
 [[gnu::flatten]] Listpack::Position Listpack::replace(Position at, std::string_view text) {
-  const Encoded element(text);
-  write(at, whole_bytes(data_ + at), element.start_bytes(), element.text);
+  write(at, whole_bytes(data_ + at), Encoded(text));
   return at;
 }
 
 Listpack::Position Listpack::replace_by_integer(Position at, int64_t value) {
-  write(at, whole_bytes(data_ + at), Encoded(value).start_bytes(), {});
+  write(at, whole_bytes(data_ + at), Encoded(value));
   return at;
 }
 
 Listpack::Position Listpack::erase(Position at, uint32_t count) {
   Position behind = at;
-  for (uint32_t i = 0; i < count; ++i) {
-    const Extent extent = extent_of(data_ + behind);
-    const auto size = static_cast<uint32_t>(extent.start + extent.text);
-    behind += size + size_bytes(size);
-  }
+  for (uint32_t i = 0; i < count; ++i) behind += whole_bytes(data_ + behind);
   resize_gap(at, behind - at, 0);
   set_size(-static_cast<int64_t>(count));
-  return data_[at] == kTerminator ? kEnd : at;
+  return element_or_end(at);
 }
 
 void* Listpack::split(Position at, uint32_t count) {

@@ -45,7 +45,7 @@ class BlockCheck {
   bool failed_ = false;
 };
 
-bool is_block(const StreamId& id, const Listpack& pack) {
+[[gnu::flatten]] bool is_block(const StreamId& id, const Listpack& pack) {
   BlockCheck check(pack);
   const int64_t live = check.integer();
   const int64_t deleted = check.integer();
@@ -157,7 +157,7 @@ StreamId StreamBlock::last_live_id() const {
   return entry.id;
 }
 
-std::optional<StreamEntry> StreamBlock::find(const StreamId& id) const {
+[[gnu::flatten]] std::optional<StreamEntry> StreamBlock::find(const StreamId& id) const {
   for (Listpack::Position at = first(); at != Listpack::kEnd;) {
     const StreamEntry entry = read(at);
     if (!entry.deleted && entry.id >= id) return entry.id == id ? std::optional(entry) : std::nullopt;

@@ -74,9 +74,10 @@ class StreamChange {
     reader_(ids);
     if (!reader_.complete()) return malformed("no ids of a stream");
     for (const StreamId& id : ids) {
-      if (!stream_.contains(id)) continue;
-      const Stream::Block& block = stream_.blocks()[stream_.block_of(id)];
-      block.view().live() == 1 ? inverse_.add_block(block) : inverse_.add(StreamOp::restore, id);
+      if (inverse_.wanted() && stream_.contains(id)) {
+        const Stream::Block& block = stream_.blocks()[stream_.block_of(id)];
+        block.view().live() == 1 ? inverse_.add_block(block) : inverse_.add(StreamOp::restore, id);
+      }
       stream_.erase(id);
     }
     return {};

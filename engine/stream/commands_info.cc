@@ -1,6 +1,7 @@
 // XINFO, and the help of the commands with subcommands.
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <span>
 
 #include "base/text.h"
@@ -17,36 +18,33 @@ namespace {
 
 using protocol::CommandId;
 
-// How many nodes Redis' radix tree would have for these blocks' ids, from the byte at `depth` on. XINFO tells it.
-using IdBytes = std::array<uint8_t, 16>;
-uint64_t radix_nodes(std::span<const IdBytes> ids, size_t depth) {
-  const IdBytes& first = ids.front();
-  const IdBytes& last = ids.back();
-  const auto common =
-      static_cast<size_t>(std::mismatch(first.begin(), first.end(), last.begin()).first - first.begin());
-  uint64_t nodes = 1 + (common > depth ? 1 : 0);  // a leaf or a fork, and what is common before it
-  for (size_t begin = 0; common < first.size() && begin < ids.size();) {
-    size_t end = begin + 1;
-    while (end < ids.size() && ids[end][common] == ids[begin][common]) ++end;
-    nodes += radix_nodes(ids.subspan(begin, end - begin), common + 1);
-    begin = end;
-  }
-  return nodes;
+// Of two different ids, written with the highest byte first.
+int common_bytes(const StreamId& a, const StreamId& b) {
+  return (a.ms != b.ms ? std::countl_zero(a.ms ^ b.ms) : 64 + std::countl_zero(a.seq ^ b.seq)) / 8;
 }
 
+// How many nodes Redis' radix tree would have for the ids of the blocks. XINFO reports it. Each leaf and each fork is a
+// node, and so are the bytes between it and its parent, if there are any.
 uint64_t radix_nodes(const Stream& stream) {
   constexpr size_t kCountedMax = 10'000;  // beyond them the number is an estimate
+  constexpr int kIdBytes = sizeof(StreamId);
   const auto& blocks = stream.blocks();
   if (blocks.empty()) return 1;
-  std::vector<IdBytes> ids;
-  for (auto at = blocks.first(); at != blocks.end() && ids.size() < kCountedMax; at = blocks.next(at)) {
-    IdBytes& bytes = ids.emplace_back();
-    for (size_t i = 0; i < 8; ++i) {
-      bytes[i] = static_cast<uint8_t>(blocks[at].id.ms >> (56 - 8 * i));
-      bytes[8 + i] = static_cast<uint8_t>(blocks[at].id.seq >> (56 - 8 * i));
-    }
+  const uint64_t counted = std::min<uint64_t>(blocks.size(), kCountedMax);
+  std::array<int, kIdBytes + 1> forks{-1};  // the depths of the forks above the last leaf, after a sentinel
+  size_t top = 0;
+  uint64_t nodes = 0;
+  auto at = blocks.first();
+  for (uint64_t left = counted; left > 0; --left) {
+    const StreamId& id = blocks[at].id;
+    at = blocks.next(at);
+    const int fork = left > 1 ? common_bytes(id, blocks[at].id) : -1;
+    int child = kIdBytes;
+    for (; forks[top] > fork; child = forks[top--]) nodes += child > forks[top] + 1 ? 2U : 1U;
+    nodes += child > fork + 1 ? 2U : 1U;
+    if (forks[top] < fork) forks[++top] = fork;
   }
-  return radix_nodes(ids, 0) * blocks.size() / ids.size();
+  return nodes * blocks.size() / counted;
 }
 
 void info_number(Call& call, std::string_view name, uint64_t value) {

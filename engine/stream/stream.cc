@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <map>
 
-#include "base/check.h"
-
 namespace chainring::engine {
 
 Stream::~Stream() {
@@ -129,11 +127,14 @@ void Stream::remove_block(IdMap<Block>::Position at) {
 
 void Stream::erase(const StreamId& id) {
   const auto at = block_of(id);
-  ASSERT(at != blocks_.end(), "the entry is there");
-  if (blocks_[at].view().live() == 1) {
+  if (at == blocks_.end()) return;
+  const StreamBlock view = blocks_[at].view();
+  const std::optional<StreamEntry> entry = view.find(id);
+  if (!entry) return;
+  if (view.live() == 1) {
     remove_block(at);
   } else {
-    change_block(blocks_[at], [&](StreamBlock& block) { block.set_deleted(*block.find(id), true); });
+    change_block(blocks_[at], [&](StreamBlock& block) { block.set_deleted(*entry, true); });
     --size_;
   }
   if (id == first_id_) update_first_id();
@@ -201,7 +202,7 @@ size_t Stream::free_some(size_t elements_max) {
   while (freed < elements_max) {
     if (!blocks_.empty()) {
       const auto last = blocks_.previous(blocks_.end());
-      freed += blocks_[last].view().live();
+      freed += std::min<uint64_t>(blocks_[last].view().live(), Listpack::kFreedLikeElements);
       remove_block(last);
     } else if (!groups_.empty()) {
       const size_t some = groups_.back()->free_some(bytes_);

@@ -59,7 +59,7 @@ class Stream {
   void append(const EncodingLimits& limits, const StreamId& id, const EntryFields& fields);
   // The entries from `block` on are these. False when the bytes are no block.
   [[nodiscard]] bool put_block(const StreamId& block, std::string_view bytes);
-  // REQUIRES: contains(id).
+  // Does nothing if the entry is not there.
   void erase(const StreamId& id);
   // Takes back erase(), unless that removed the whole block. Returns whether it did.
   bool restore(const StreamId& id);
@@ -80,7 +80,7 @@ class Stream {
   // What group functions count the stream's memory in.
   [[nodiscard]] uint64_t& bytes() { return bytes_; }
 
-  // Frees about `elements_max` entries and pending ones; returns their number, 0 when nothing is left.
+  // Frees as much as about `elements_max` elements cost. Returns that cost, or 0 when nothing is left.
   size_t free_some(size_t elements_max);
 
  private:

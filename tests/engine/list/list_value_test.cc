@@ -162,7 +162,7 @@ TEST_CASE("a list counts its memory, and gives all of it back") {
   CHECK(full < 50'000 * 13);
   Value copied = list.type.clone(list.context, list.value);
   CHECK(list.type.bytes(copied) == full);
-  CHECK(list.type.free_some(copied, 1000) < 2000);
+  CHECK(list.type.free_some(copied, 100) < 200);  // a block counts as a few elements
   CHECK(list.type.elements(copied) < 49'001);
   while (copied.data != nullptr) list.type.free_some(copied, 1000);
 
