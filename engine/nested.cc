@@ -10,11 +10,11 @@ namespace {
 
 // The number behind the first byte of a line, and the rest behind the line.
 int64_t take_header(std::string_view& reply) {
-  const size_t end = reply.find("\r\n");
-  ASSERT(end != std::string_view::npos && end > 1, "our own replies are well-formed");
   int64_t number = 0;
-  std::from_chars(reply.data() + 1, reply.data() + end, number);
-  reply.remove_prefix(end + 2);
+  const char* const end = std::from_chars(reply.data() + 1, reply.data() + reply.size(), number).ptr;
+  reply.remove_prefix(static_cast<size_t>(end - reply.data()));
+  ASSERT(reply.starts_with("\r\n"), "our own replies are well-formed");
+  reply.remove_prefix(2);
   return number;
 }
 

@@ -153,8 +153,33 @@ struct Element {
   double score = 0;
 };
 
+// The part of the sorted elements that LIMIT leaves.
+struct SortWindow {
+  SortWindow(const SortOptions& options, uint64_t size)
+      : first(std::min(static_cast<uint64_t>(std::max<int64_t>(options.offset, 0)), size)),
+        count(options.count < 0 ? size - first : std::min(static_cast<uint64_t>(options.count), size - first)) {}
+  uint64_t first;
+  uint64_t count;
+};
+
+// Reads a list or a sorted set. If that keeps its order, only the window is read, and the limit is cleared.
+std::string_view read_range(const Call& call, Nested& nested, const Entry& entry, SortOptions& options) {
+  std::string first = "0";
+  std::string last = "-1";
+  if (options.keeps_order) {
+    const SortWindow window(options, entry.elements());
+    const uint64_t begin = options.descending ? entry.elements() - window.first - window.count : window.first;
+    first = concat(window.count == 0 ? entry.elements() : begin);
+    if (window.count > 0) last = concat(begin + window.count - 1);
+    options.offset = 0;
+    options.count = -1;
+  }
+  const std::string_view range[] = {entry.type() == ValueType::list ? "LRANGE" : "ZRANGE", call.args[1], first, last};
+  return nested.run(range);
+}
+
 // The elements in their own order; a list's or a sorted set's can be asked for from its end.
-std::optional<std::vector<Element>> read_elements(Call& call, Nested& nested, const SortOptions& options) {
+std::optional<std::vector<Element>> read_elements(Call& call, Nested& nested, SortOptions& options) {
   const Entry* entry = call.find_to_read(call.key(1));
   if (entry == nullptr) return std::vector<Element>();
   const ValueType type = entry->type();
@@ -162,9 +187,9 @@ std::optional<std::vector<Element>> read_elements(Call& call, Nested& nested, co
     call.reply.error(protocol::errors::kWrongType);
     return std::nullopt;
   }
-  const std::string_view range[] = {type == ValueType::list ? "LRANGE" : "ZRANGE", call.args[1], "0", "-1"};
   const std::string_view members[] = {"SMEMBERS", call.args[1]};
-  const std::string_view reply = type == ValueType::set ? nested.run(members) : nested.run(range);
+  const std::string_view reply =
+      type == ValueType::set ? nested.run(members) : read_range(call, nested, *entry, options);
   if (reply.starts_with('-')) {
     call.reply.raw(reply);
     return std::nullopt;
@@ -180,7 +205,9 @@ std::optional<std::vector<Element>> read_elements(Call& call, Nested& nested, co
 }
 
 // As strtod reads the whole text, which ends at a zero byte.
-std::optional<double> parse_weight(const std::string& text) {
+std::optional<double> parse_weight(std::string_view given) {
+  if (const auto integer = parse_int(given)) return static_cast<double>(*integer);
+  const std::string text(given);
   char* end = nullptr;
   errno = 0;
   const double weight = std::strtod(text.c_str(), &end);
@@ -199,7 +226,7 @@ bool weigh(Call& call, const SortOptions& options, Lookup& lookup, std::vector<E
       continue;
     }
     if (!weight && !options.by.empty()) continue;  // what is missing weighs 0
-    const std::optional<double> score = parse_weight(std::string(weight.value_or(element.text)));
+    const std::optional<double> score = parse_weight(weight.value_or(element.text));
     if (!score) return refuse(call, "ERR One or more scores can't be converted into double");
     element.score = *score;
   }
@@ -211,17 +238,11 @@ void sort_elements(Call& call, const SortOptions& options, std::vector<Element>&
     if (!options.by_text && a.score != b.score) return a.score <=> b.score;
     return options.by_text && !options.by.empty() ? a.by <=> b.by : a.text <=> b.text;  // a missing text comes first
   };
-  sort_paced(call, elements, [&](const Element& a, const Element& b) {
+  const SortWindow window(options, elements.size());
+  sort_first_paced(call, elements, window.first + window.count, [&](const Element& a, const Element& b) {
     const std::partial_ordering order = options.descending ? compare(b, a) : compare(a, b);
     return std::is_eq(order) ? a.text.data() < b.text.data() : std::is_lt(order);
   });
-}
-
-std::span<const Element> within_limit(const SortOptions& options, std::span<const Element> elements) {
-  const auto size = static_cast<int64_t>(elements.size());
-  const int64_t first = std::clamp<int64_t>(options.offset, 0, size);
-  const int64_t count = options.count < 0 ? size - first : std::min(options.count, size - first);
-  return elements.subspan(static_cast<size_t>(first), static_cast<size_t>(count));
 }
 
 using Values = std::deque<Text>;
@@ -291,7 +312,8 @@ void sort(Call& call) {
     if (!weigh(call, options, lookup, *elements)) return;
     sort_elements(call, options, *elements);
   }
-  const Values values = values_of(call, options, lookup, within_limit(options, *elements));
+  const SortWindow window(options, elements->size());
+  const Values values = values_of(call, options, lookup, std::span(*elements).subspan(window.first, window.count));
   if (lookup.refused()) return refuse_pattern(call, options.get.empty() ? "BY" : "GET");
   if (lookup.is_full())
     return call.reply.error("OOM the values that SORT looks up need more memory than this node has for them");

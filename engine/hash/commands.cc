@@ -1,4 +1,6 @@
 // Hashes: changing fields. commands_read.cc has reading, commands_deadlines.cc fields that expire.
+#include <cmath>
+
 #include "base/text.h"
 #include "engine/arguments.h"
 #include "engine/hash/expired_fields.h"
@@ -126,7 +128,7 @@ void hincrby(Call& call) {
 void hincrbyfloat(Call& call) {
   const auto by = parse_long_double(call.args[3]);
   if (!by) return call.reply.error(protocol::errors::kNotFloat);
-  if (!long_double_text(*by)) return call.reply.error("ERR value is NaN or Infinity");
+  if (!std::isfinite(*by)) return call.reply.error("ERR value is NaN or Infinity");
   const Key key = call.key(1);
   const auto [entry, ok] = find_hash(call, key, 2, 2);
   if (!ok) return;

@@ -178,7 +178,7 @@ class HashChange {
 
  private:
   [[nodiscard]] Millis deadline_of(std::string_view field) const {
-    if (hash_.value().encoding == Encoding::listpack) return kNoDeadline;
+    if (HashValue::next_deadline(hash_.value()) == kNoDeadline) return kNoDeadline;
     HashEntry old;
     IntegerText scratch;
     return hash_.find(field, old, scratch) ? old.deadline : kNoDeadline;

@@ -18,15 +18,24 @@ namespace chainring::engine {
 // Different elements that are drawn one by one. The table of those that were drawn grows and is freed at once.
 inline constexpr uint64_t kDrawnOneByOneMax = 32768;
 
-// std::sort that gives way.
-template <class Items, class Less = std::less<>>
-void sort_paced(Call& call, Items& items, const Less& less = {}) {
+// Moves the `count` least items to the front, in order, and gives way. The order of the others is unspecified.
+template <class Items, class Less>
+void sort_first_paced(Call& call, Items& items, uint64_t count, const Less& less) {
   constexpr size_t kComparedPerStep = 4;
+  constexpr size_t kHeapShare = 8;  // for a larger share of the items, sorting all of them is faster than a heap
   size_t compared = 0;
-  std::sort(items.begin(), items.end(), [&](const auto& a, const auto& b) {
+  const auto paced_less = [&](const auto& a, const auto& b) {
     if (++compared % kComparedPerStep == 0) call.step();
     return less(a, b);
-  });
+  };
+  if (count > items.size() / kHeapShare) return std::sort(items.begin(), items.end(), paced_less);
+  std::partial_sort(items.begin(), items.begin() + static_cast<ptrdiff_t>(count), items.end(), paced_less);
+}
+
+// std::sort that gives way.
+template <class Items>
+void sort_paced(Call& call, Items& items) {
+  sort_first_paced(call, items, UINT64_MAX, std::less<>());
 }
 
 // Frees the items behind the first `size` ones, and gives way.

@@ -107,7 +107,7 @@ void smove(Call& call) {
 // Calls visit(member) for `count` different members, each set of them as likely as any other.
 template <class Visit>
 void draw_members(Call& call, const SetValue& set, uint64_t count, Visit&& visit) {
-  constexpr uint64_t kDrawnShare = 3;  // up to a third of a large set is drawn one by one
+  constexpr uint64_t kDrawnShare = 12;  // drawing a member takes as long as passing so many
   Random& random = *call.context.random;
   if (set.value().encoding == Encoding::hashtable && count < std::min(set.size() / kDrawnShare, kDrawnOneByOneMax)) {
     std::unordered_set<std::string_view> drawn;

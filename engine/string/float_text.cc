@@ -1,8 +1,8 @@
 #include "engine/string/float_text.h"
 
 #include <cerrno>
+#include <charconv>
 #include <cmath>
-#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 
@@ -32,9 +32,13 @@ std::optional<long double> parse_long_double(std::string_view text) {
 std::optional<std::string> long_double_text(long double value) {
   if (!std::isfinite(value)) return std::nullopt;
   char buffer[kLongDoubleBytesMax];
-  const int size = std::snprintf(buffer, sizeof buffer, "%.17Lf", value);
-  ASSERT(size > 0 && static_cast<size_t>(size) < sizeof buffer, "the largest long double fits");
-  std::string text(buffer, static_cast<size_t>(size));
+  const auto print = [&buffer](auto number) {
+    return std::to_chars(buffer, buffer + sizeof buffer, number, std::chars_format::fixed, 17);
+  };
+  const auto narrow = static_cast<double>(value);  // the digits of a double are found several times faster
+  const auto [end, error] = narrow == value ? print(narrow) : print(value);
+  ASSERT(error == std::errc{}, "the largest long double fits");
+  std::string text(buffer, end);
   text.erase(text.find_last_not_of('0') + 1);
   if (text.ends_with('.')) text.pop_back();
   if (text == "-0") text.erase(0, 1);

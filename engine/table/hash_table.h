@@ -68,6 +68,8 @@ class HashTable {
   // known long before what will be looked up. REQUIRES: size() > 0.
   void load_segment(uint64_t hash) const { load_ahead(segment(hash)); }
   void load_bucket(uint64_t hash) const;
+  // Loads the continuation of that bucket, which insert() and extract() read.
+  void load_overflow(uint64_t hash) const;
   // Returns the item that it loads. That is most likely the one with this hash, but may be another one, or nullptr.
   const Item* load_item(uint64_t hash) const;
   // REQUIRES: the key is not there.

@@ -179,6 +179,11 @@ void HashTable<Item>::load_bucket(uint64_t hash) const {
 }
 
 template <class Item>
+void HashTable<Item>::load_overflow(uint64_t hash) const {
+  if (const Bucket* const overflow = segment(hash)->bucket(hash)->next()) load_ahead(overflow);
+}
+
+template <class Item>
 const Item* HashTable<Item>::load_item(uint64_t hash) const {
   for (Bucket* bucket = segment(hash)->bucket(hash); bucket != nullptr; bucket = bucket->next()) {
     const uint64_t found = bucket->candidates(hash_table_detail::tag_of(hash));
@@ -365,6 +370,10 @@ template <class Item>
 void HashTable<Item>::adopt_buckets(Segment& segment, int old_depth) {
   using hash_table_detail::first_kept_bit;
   const bool keeps_bits = first_kept_bit(old_depth) == first_kept_bit(segment.depth);
+  for (uint32_t i = 0; i < segment.count && !keeps_bits; ++i) {
+    for (int j = 0; j < segment.buckets[i].count; ++j)
+      load_ahead(static_cast<Item*>(segment.buckets[i].places[j].item));
+  }
   for (uint32_t i = 0; i < segment.count; ++i) {
     for (Bucket* bucket = segment.buckets + i; bucket != nullptr; bucket = bucket->next()) {
       segment.keys += bucket->count;

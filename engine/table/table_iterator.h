@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "base/load_ahead.h"
 #include "engine/table/hash_table.h"
 
 namespace chainring::engine {
@@ -20,12 +21,16 @@ class TableIterator {
       if (position_ == kEndPosition) return nullptr;
       found_.clear();
       index_ = 0;
-      position_ = table.scan(position_, found_);
+      while (position_ != kEndPosition && found_.size() < kLoadedAhead) position_ = table.scan(position_, found_);
+      for (const Item* item : found_) load_ahead(item);
     }
     return found_[index_++];
   }
 
  private:
+  // Items lie all over the memory. One bucket has too few of them for the waits to overlap.
+  static constexpr size_t kLoadedAhead = 32;
+
   uint64_t position_ = 0;
   std::vector<Item*> found_;
   size_t index_ = 0;

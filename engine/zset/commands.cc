@@ -76,8 +76,15 @@ void zrem(Call& call) {
   if (!call.is_type_or_absent(entry, ValueType::zset)) return;
   if (entry == nullptr) return call.reply.integer(0);
   std::string& payload = call.scratch;
+  ElementsAhead ahead = Zset(entry).elements_ahead(call.store.context().hash_seed);
+  auto next = [at = call.args.begin() + 2, end = call.args.end()](std::string_view& member) mutable {
+    if (at == end) return false;
+    member = *at++;
+    return true;
+  };
   for (const std::string_view member : call.args.subspan(2)) {
     call.step(member.size());
+    ahead.before_one(next);
     if (Zset(entry).score(member)) call.append_with_length(payload, member);
   }
   const uint64_t size = entry->elements();

@@ -37,11 +37,12 @@ class Source {
     if (set_.data == nullptr) return zset_.score(member);
     return SetValue(*context_, set_).contains(member) ? std::optional(1.0) : std::nullopt;
   }
+  // Calls visit(member, score) for each member, until it returns false.
   template <class Visit>
-  void visit_all(Visit&& visit) const {
-    if (set_.data == nullptr) return zset_.visit_all(visit);
+  void visit_while(bool backwards, Visit&& visit) const {
+    if (set_.data == nullptr) return zset_.visit_while({0, zset_.size()}, backwards, visit);
     SetIterator members(set_);
-    for (std::string_view member; members.next(member);) visit(member, 1.0);
+    for (std::string_view member; members.next(member) && visit(member, 1.0);) continue;
   }
 
   double weight = 1;
@@ -143,17 +144,16 @@ bool CombineQuery::parse(Call& call, size_t numkeys) {
 template <class Take>
 void intersect(Call& call, const CombineQuery& query, Take&& take) {
   const Source& smallest = query.sources.front();
-  bool goes_on = true;
-  smallest.visit_all([&](std::string_view member, double first_score) {
-    if (!goes_on) return;
+  // Like Redis, ZINTERCARD begins with the highest scores, so that it reaches its LIMIT as early.
+  smallest.visit_while(query.result == Output::counted, [&](std::string_view member, double first_score) {
     double score = zero_if_nan(query.weighted(smallest, first_score));
     for (size_t i = 1; i < query.sources.size(); ++i) {
       call.step();
       const auto other = query.sources[i].score(member);
-      if (!other) return;
+      if (!other) return true;
       score = query.join(score, query.weighted(query.sources[i], *other));
     }
-    goes_on = take(member, score);
+    return take(member, score);
   });
 }
 
@@ -165,20 +165,22 @@ void combine(Call& call, const CombineQuery& query, NewZset& made) {
     });
   } else if (query.combination == Combination::unite) {
     for (const Source& source : query.sources) {
-      source.visit_all([&](std::string_view member, double score) {
+      source.visit_while(false, [&](std::string_view member, double score) {
         call.step();
         const ZsetItem* other = made->find(member);
         const double value = zero_if_nan(query.weighted(source, score));
         made->set(member, other == nullptr ? value : query.join(other->score(), value));
+        return true;
       });
     }
   } else {
-    query.sources.front().visit_all([&](std::string_view member, double score) {
+    query.sources.front().visit_while(false, [&](std::string_view member, double score) {
       for (size_t i = 1; i < query.sources.size(); ++i) {
         call.step();
-        if (query.sources[i].score(member)) return;
+        if (query.sources[i].score(member)) return true;
       }
       made->set(member, score);
+      return true;
     });
   }
 }

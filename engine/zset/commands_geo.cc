@@ -1,5 +1,6 @@
 // Places: commands on sorted sets whose scores are cells of the earth (engine/zset/geo.h).
 #include <algorithm>
+#include <charconv>
 #include <cmath>
 #include <cstdio>
 #include <deque>
@@ -72,8 +73,9 @@ void reply_distance(Call& call, double distance) {
   int size = 0;
   if (distance * kScale < kScaledMax) {
     const int64_t scaled = std::llrint(distance * kScale);
-    size = std::snprintf(text, sizeof text, "%lld.%04lld", static_cast<long long>(scaled / 10'000),
-                         static_cast<long long>(scaled % 10'000));
+    char* const point = std::to_chars(text, text + sizeof text / 2, scaled / 10'000).ptr;
+    size = static_cast<int>(std::to_chars(point, text + sizeof text, 10'000 + scaled % 10'000).ptr - text);
+    *point = '.';  // replaces the 1 that has kept the leading zeros
   } else {
     size = std::snprintf(text, sizeof text, "%.4f", distance);
   }
@@ -305,13 +307,13 @@ std::deque<Found> GeoSearch::find() const {
   std::deque<Found> found;
   for (const ScoreRange& cell : shape_.cells()) {
     if (found.size() >= enough) break;
-    source_.visit(source_.ranks(cell), false, [&](std::string_view member, double score) {
+    source_.visit_while(source_.ranks(cell), false, [&](std::string_view member, double score) {
       call_.step();
-      if (found.size() >= enough) return;
       const GeoPoint point = geo_point(score);
       if (const auto distance = shape_.distance_within(point)) {
         found.push_back({std::string(member), score, *distance, point, found.size()});
       }
+      return found.size() < enough;
     });
   }
   return found;
@@ -321,7 +323,7 @@ void GeoSearch::sort(std::deque<Found>& found) const {
   // COUNT means the nearest ones.
   const Order order = order_ == Order::none && count_ != 0 && !any_ ? Order::ascending : order_;
   if (order != Order::none) {
-    sort_paced(call_, found, [&](const Found& a, const Found& b) {
+    sort_first_paced(call_, found, count_ == 0 ? found.size() : count_, [&](const Found& a, const Found& b) {
       if (a.distance == b.distance) return a.number < b.number;
       return order == Order::ascending ? a.distance < b.distance : a.distance > b.distance;
     });

@@ -15,6 +15,25 @@ constexpr double kHalfMapMeters = 20037726.37;   // a cell's side at the first s
 double to_radians(double degrees) { return degrees * kRadiansPerDegree; }
 double to_degrees(double radians) { return radians / kRadiansPerDegree; }
 
+// Each mask keeps runs of bits that are twice as long as those of the one before it.
+constexpr std::array<uint64_t, 6> kBitRuns = {0x5555555555555555, 0x3333333333333333, 0x0f0f0f0f0f0f0f0f,
+                                              0x00ff00ff00ff00ff, 0x0000ffff0000ffff, 0x00000000ffffffff};
+
+// Moves bit i to bit 2 * i.
+uint64_t spread_bits(uint64_t bits) {
+#pragma GCC unroll 5
+  for (size_t i = 5; i > 0; --i) bits = (bits | bits << (1U << (i - 1))) & kBitRuns[i - 1];
+  return bits;
+}
+
+// Moves bit 2 * i to bit i, and drops the other bits.
+uint32_t even_bits(uint64_t bits) {
+  bits &= kBitRuns[0];
+#pragma GCC unroll 5
+  for (size_t i = 0; i < 5; ++i) bits = (bits | bits >> (1U << i)) & kBitRuns[i + 1];
+  return static_cast<uint32_t>(bits);
+}
+
 // One of the cells after `steps` halvings in each direction, counted from the south-west.
 struct GeoCell {
   uint32_t latitude = 0;
@@ -27,21 +46,8 @@ struct GeoCell {
     const double right = (point.longitude + kLongitudeMax) / (kLongitudeMax + kLongitudeMax);
     return {static_cast<uint32_t>(up * parts), static_cast<uint32_t>(right * parts), steps};
   }
-  [[nodiscard]] static GeoCell of_bits(uint64_t bits) {
-    GeoCell cell{0, 0, kStepsMax};
-    for (int i = 0; i < 32; ++i) {
-      cell.latitude |= static_cast<uint32_t>(bits >> (2 * i) & 1) << i;
-      cell.longitude |= static_cast<uint32_t>(bits >> (2 * i + 1) & 1) << i;
-    }
-    return cell;
-  }
-  [[nodiscard]] uint64_t bits() const {
-    uint64_t bits = 0;
-    for (int i = 0; i < 32; ++i) {
-      bits |= uint64_t{latitude >> i & 1} << (2 * i) | uint64_t{longitude >> i & 1} << (2 * i + 1);
-    }
-    return bits;
-  }
+  [[nodiscard]] static GeoCell of_bits(uint64_t bits) { return {even_bits(bits), even_bits(bits >> 1), kStepsMax}; }
+  [[nodiscard]] uint64_t bits() const { return spread_bits(latitude) | spread_bits(longitude) << 1; }
   // The cell beside it; the map's edges meet.
   [[nodiscard]] GeoCell neighbour(int up, int right) const {
     const uint32_t mask = (uint32_t{1} << steps) - 1;
@@ -85,7 +91,7 @@ double geo_score(const GeoPoint& point) {
   return static_cast<double>(GeoCell::of(point, kLatitudeMax, kStepsMax).bits());
 }
 
-GeoPoint geo_point(double score) {
+[[gnu::flatten]] GeoPoint geo_point(double score) {
   constexpr double kWholeMax = 9223372036854775807.0;  // any set can be asked for places
   const int64_t whole = std::fabs(score) < kWholeMax ? static_cast<int64_t>(score) : INT64_MIN;
   const GeoCell cell = GeoCell::of_bits(static_cast<uint64_t>(whole));
@@ -123,6 +129,9 @@ std::optional<double> GeoShape::distance_within(const GeoPoint& point) const {
     if (geo_distance(point, {center.longitude, point.latitude}) > width * unit / 2) return std::nullopt;
     return geo_distance(center, point);
   }
+  // No place is nearer than its latitude alone says. The margin covers the rounding errors of both formulas.
+  constexpr double kMarginMeters = 10;
+  if (latitude_distance(point.latitude, center.latitude) > radius * unit + kMarginMeters) return std::nullopt;
   const double distance = geo_distance(center, point);
   return distance > radius * unit ? std::nullopt : std::optional(distance);
 }

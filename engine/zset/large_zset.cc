@@ -1,5 +1,7 @@
 #include "engine/zset/large_zset.h"
 
+#include <algorithm>
+#include <array>
 #include <limits>
 
 #include "engine/table/hash_table_impl.h"
@@ -20,18 +22,21 @@ double LargeZset::set(std::string_view member, double score) {
     if (old != score) tree_.rescore(item, score);
     return old;
   }
-  link(hash, ZsetItem::make(member, score));
+  ZsetItem* const made = ZsetItem::make(member, score);
+  link(hash, made);
+  tree_.insert(made);
   return std::numeric_limits<double>::quiet_NaN();
 }
 
-double LargeZset::remove(std::string_view member) {
-  ZsetItem* item = table_.find(hash_key(member, seed_), member);
+double LargeZset::remove(std::string_view member, bool more_follow) {
+  const uint64_t hash = hash_key(member, seed_);
+  ZsetItem* item = table_.find(hash, member);
   if (item == nullptr) return std::numeric_limits<double>::quiet_NaN();
   const double old = item->score();
-  const bool is_first = tree_.at(0).entry().item == item;
-  const bool is_last = tree_.at(tree_.size() - 1).entry().item == item;
+  const bool is_first = !more_follow && tree_.at(0).entry().item == item;
+  const bool is_last = !more_follow && tree_.at(tree_.size() - 1).entry().item == item;
   tree_.erase(item);
-  unlink(item);
+  unlink(hash, item);
   ZsetItem::destroy(item);
   if (is_first || is_last) load_end(is_first);
   return old;
@@ -54,12 +59,27 @@ void LargeZset::load_end(bool first) {
 void LargeZset::link(uint64_t hash, ZsetItem* item) {
   item_bytes_ += item->memory_bytes();
   table_.insert(hash, item);
-  tree_.insert(item);
 }
 
-void LargeZset::unlink(ZsetItem* item) {
+void LargeZset::unlink(uint64_t hash, ZsetItem* item) {
   item_bytes_ -= item->memory_bytes();
-  table_.extract(hash_key(item->key(), seed_), item);
+  table_.extract(hash, item);
+}
+
+template <class Change>
+void LargeZset::change_table(std::span<ZsetItem* const> items, const Change& change) {
+  std::array<uint64_t, 32> hashes{};
+  while (!items.empty()) {
+    const size_t count = std::min(items.size(), hashes.size());
+    for (size_t i = 0; i < count; ++i) load_ahead(items[i]);
+    for (size_t i = 0; i < count; ++i) hashes[i] = hash_key(items[i]->key(), seed_);
+    if (table_.size() > 0) {
+      for (size_t i = 0; i < count; ++i) table_.load_bucket(hashes[i]);
+      for (size_t i = 0; i < count; ++i) table_.load_overflow(hashes[i]);
+    }
+    for (size_t i = 0; i < count; ++i) change(hashes[i], items[i]);
+    items = items.subspan(count);
+  }
 }
 
 struct LargeZset::Taken final : RemovedElements {
@@ -69,7 +89,8 @@ struct LargeZset::Taken final : RemovedElements {
   void put_back(const ValueContext&, Value& value) override {
     ASSERT(value.encoding == Encoding::skiplist, "a sorted set is packed again only when its growth is rolled back");
     auto& set = *static_cast<LargeZset*>(value.data);
-    for (ZsetItem* item : items) set.link(hash_key(item->key(), set.seed_), item);
+    set.change_table(items, [&set](uint64_t hash, ZsetItem* item) { set.link(hash, item); });
+    set.tree_.insert_run(items);
     items.clear();
   }
 
@@ -81,14 +102,15 @@ std::unique_ptr<RemovedElements> LargeZset::take_range(uint64_t rank, uint64_t c
   taken->items.reserve(count);
   tree_.take(rank, count, taken->items);
   const uint64_t bytes_before = item_bytes_;
-  for (ZsetItem* item : taken->items) unlink(item);
+  change_table(taken->items, [this](uint64_t hash, ZsetItem* item) { unlink(hash, item); });
   taken->count = count;
   taken->bytes = bytes_before - item_bytes_ + count * sizeof(ZsetItem*);
   return taken;
 }
 
 size_t LargeZset::free_some(size_t items_max) {
-  if (tree_.free_some(items_max / ScoreTree::Leaf::kEntries + 1)) return items_max;
+  constexpr size_t kItemsPerNode = 8;  // that take as long to free
+  if (tree_.free_some(items_max / kItemsPerNode + 1)) return items_max;
   std::vector<ZsetItem*> items;
   table_.take_some(items_max, items);
   for (ZsetItem* item : items) {

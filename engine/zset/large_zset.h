@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -29,8 +30,8 @@ class LargeZset {
 
   // Gives the member this score, whether it is there or not. Returns its score before; NaN when it was not there.
   double set(std::string_view member, double score);
-  // The same answer.
-  double remove(std::string_view member);
+  // The same answer. `more_follow`: the caller removes another member next, and loads that ahead by itself.
+  double remove(std::string_view member, bool more_follow = false);
   // Removes `count` members from `rank` on. They are freed with the result. REQUIRES: there are as many.
   [[nodiscard]] std::unique_ptr<RemovedElements> take_range(uint64_t rank, uint64_t count);
 
@@ -42,8 +43,12 @@ class LargeZset {
  private:
   struct Taken;
 
+  // These change the table, and not the tree.
   void link(uint64_t hash, ZsetItem* item);
-  void unlink(ZsetItem* item);  // REQUIRES: the tree does not have it any more
+  void unlink(uint64_t hash, ZsetItem* item);
+  // Calls change(hash, item) for each item, after it has loaded the buckets of several at once.
+  template <class Change>
+  void change_table(std::span<ZsetItem* const> items, const Change& change);
   void load_end(bool first);
 
   uint64_t seed_;

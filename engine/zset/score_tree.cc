@@ -95,13 +95,35 @@ void ScoreTree::set_first(const Path& path, int level, const Entry& entry) {
   }
 }
 
-void ScoreTree::insert(ZsetItem* item) {
-  const Entry entry{item->score(), item};
+ScoreTree::Leaf* ScoreTree::find_place(Path& path, const Entry& entry, uint32_t& at) {
   if (root_ == nullptr) root_ = make_node<Leaf>();
-  Path path;
   const auto before = [&](const Entry& other) { return is_before(other, entry); };
-  Leaf* leaf = descend(path, before);
-  insert_at(path, leaf, count_in(leaf->entries, leaf->count, before), entry);
+  // Copies, and sets whose scores are times, grow at their end. That needs no search.
+  Node* last = root_;
+  for (int level = 0; level < height_; ++level) {
+    auto* inner = static_cast<Inner*>(last);
+    path.steps[level] = {inner, inner->count - 1};
+    last = inner->children[inner->count - 1];
+  }
+  auto* leaf = static_cast<Leaf*>(last);
+  at = leaf->count;
+  if (at == 0 || before(leaf->entries[at - 1])) return leaf;
+  leaf = descend(path, before);
+  at = count_in(leaf->entries, leaf->count, before);
+  return leaf;
+}
+
+void ScoreTree::insert_run(std::span<ZsetItem* const> items) {
+  Path path;
+  Leaf* leaf = nullptr;
+  uint32_t at = 0;
+  for (ZsetItem* item : items) {
+    const Entry entry{item->score(), item};
+    if (leaf == nullptr) leaf = find_place(path, entry, at);
+    const bool splits = leaf->count == Leaf::kEntries;
+    insert_at(path, leaf, at++, entry);
+    if (splits) leaf = nullptr;
+  }
 }
 
 void ScoreTree::insert_at(Path& path, Leaf* leaf, uint32_t at, const Entry& entry) {

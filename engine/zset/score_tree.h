@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -45,7 +46,9 @@ class ScoreTree {
   [[nodiscard]] uint64_t size() const { return size_; }
   [[nodiscard]] uint64_t memory_bytes() const { return node_bytes_; }
 
-  void insert(ZsetItem* item);                 // REQUIRES: no item with this member is in the tree
+  void insert(ZsetItem* item) { insert_run({&item, 1}); }  // REQUIRES: no item with this member is in the tree
+  // The same for items that are in order. REQUIRES: no entry of the tree belongs between them.
+  void insert_run(std::span<ZsetItem* const> items);
   void erase(const ZsetItem* item);            // REQUIRES: it is in the tree, with the score that it came with
   void rescore(ZsetItem* item, double score);  // sets the item's score too; the same requirement
   // Takes `count` entries from `rank` on out of the tree. REQUIRES: there are as many.
@@ -90,6 +93,7 @@ class ScoreTree {
   template <class T>
   void free_node(T* node);
 
+  [[nodiscard]] Leaf* find_place(Path& path, const Entry& entry, uint32_t& at);  // for a new entry
   void insert_at(Path& path, Leaf* leaf, uint32_t at, const Entry& entry);
   void erase_at(Path& path, Leaf* leaf, uint32_t at, uint32_t count);
   void set_first(const Path& path, int level, const Entry& entry);

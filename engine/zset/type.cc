@@ -76,8 +76,8 @@ double set_score(const ValueContext& context, Value& value, std::string_view mem
   return large_of(value)->set(member, score);
 }
 
-double remove_member(Value& value, std::string_view member) {
-  if (value.encoding != Encoding::listpack) return large_of(value)->remove(member);
+double remove_member(Value& value, std::string_view member, bool more_follow) {
+  if (value.encoding != Encoding::listpack) return large_of(value)->remove(member, more_follow);
   PackedZset packed(value.data);
   const PackedZset::Position at = packed.find(member);
   if (at == PackedZset::kEnd) return std::nan("");
@@ -148,13 +148,20 @@ Status run_set(const ValueContext& context, Value& value, std::string_view paylo
   return {};
 }
 
-Status run_remove(Value& value, std::string_view payload, ZsetInverse& inverse) {
+Status run_remove(const ValueContext& context, Value& value, std::string_view payload, ZsetInverse& inverse) {
   ByteReader reader(payload);
+  ElementsAhead ahead = Zset(value).elements_ahead(context.hash_seed);
+  auto next = [ahead_of = reader](std::string_view& member) mutable {
+    ahead_of(member);
+    return !ahead_of.failed();
+  };
   while (!reader.rest().empty()) {
+    ahead.before_one(next);
     std::string_view member;
     reader(member);
     if (reader.failed()) return malformed_zset("no member");
-    if (const double old = remove_member(value, member); !std::isnan(old)) inverse.note(member, old);
+    const double old = remove_member(value, member, !reader.rest().empty());
+    if (!std::isnan(old)) inverse.note(member, old);
   }
   return {};
 }
@@ -176,13 +183,16 @@ Status run_remove_range(Value& value, std::string_view payload, ZsetInverse& inv
   if (value.encoding == Encoding::listpack) {
     uint64_t first = 0;
     uint32_t count = 0;
-    Zset(value).visit_all([&](std::string_view member, double score) {
+    const Zset zset(value);
+    zset.visit_while({0, zset.size()}, false, [&](std::string_view member, double score) {
+      if (is_behind(score, member)) return false;
       if (is_before(score, member)) {
         ++first;
-      } else if (!is_behind(score, member)) {
+      } else {
         ++count;
         inverse.note(member, score);
       }
+      return true;
     });
     PackedZset packed(value.data);
     if (count > 0) packed.erase(packed.at(first), count);
@@ -278,7 +288,7 @@ Status run(const ValueContext& context, Value& value, OpCode code, std::string_v
   if (code == kZsetSet) {
     status = run_set(context, value, payload, inverse);
   } else if (code == kZsetRemove) {
-    status = run_remove(value, payload, inverse);
+    status = run_remove(context, value, payload, inverse);
   } else if (code == kZsetRemoveRange) {
     status = run_remove_range(value, payload, inverse);
   } else if (code == kZsetPack) {

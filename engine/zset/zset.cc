@@ -42,9 +42,11 @@ Ranks Zset::ranks(const ScoreRange& range) const {
   }
   uint64_t first = 0;
   uint64_t end = 0;
-  visit_all([&](std::string_view, double score) {
+  visit_while({0, size()}, false, [&](std::string_view, double score) {
+    if (!range.lasts_to(score)) return false;
     first += !range.begins_by(score);
-    end += range.lasts_to(score);
+    ++end;
+    return true;
   });
   return between(first, end);
 }

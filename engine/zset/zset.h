@@ -58,7 +58,15 @@ class Zset {
 
   // Calls visit(member, score) for these members in order, or in the opposite order. Lifetime of a member: the call.
   template <class Visit>
-  void visit(const Ranks& ranks, bool backwards, Visit&& visit) const;
+  void visit(const Ranks& ranks, bool backwards, Visit&& visit) const {
+    visit_while(ranks, backwards, [&visit](std::string_view member, double score) {
+      visit(member, score);
+      return true;
+    });
+  }
+  // The same, until visit() returns false.
+  template <class Visit>
+  void visit_while(const Ranks& ranks, bool backwards, Visit&& visit) const;
   template <class Visit>
   void visit_all(Visit&& visit) const {
     this->visit({0, size()}, false, visit);
@@ -77,14 +85,14 @@ class Zset {
 };
 
 template <class Visit>
-void Zset::visit(const Ranks& ranks, bool backwards, Visit&& visit) const {
+void Zset::visit_while(const Ranks& ranks, bool backwards, Visit&& visit) const {
   if (ranks.count == 0) return;
   ASSERT(ranks.first + ranks.count <= size(), "ranks of the set");
   const uint64_t first = backwards ? ranks.first + ranks.count - 1 : ranks.first;
   if (large_ != nullptr) {
     ScoreTree::Place place = large_->in_order().at(first);
     for (uint64_t left = ranks.count; left > 0; --left) {
-      visit(place.entry().item->key(), place.entry().score);
+      if (!visit(place.entry().item->key(), place.entry().score)) return;
       if (left > 1) backwards ? place.previous() : place.next();
     }
     return;
@@ -93,7 +101,7 @@ void Zset::visit(const Ranks& ranks, bool backwards, Visit&& visit) const {
   IntegerText scratch;
   PackedZset::Position at = packed.at(first);
   for (uint64_t left = ranks.count; left > 0; --left) {
-    visit(packed.member(at, scratch), packed.score(at));
+    if (!visit(packed.member(at, scratch), packed.score(at))) return;
     if (left > 1) at = backwards ? packed.previous(at) : packed.next(at);
   }
 }

@@ -55,6 +55,7 @@ struct TreeAndModel {
     std::vector<ZsetItem*> taken;
     tree.take(first, count, taken);
     REQUIRE(taken.size() == count);
+    if (random.percent(30)) return tree.insert_run(taken);  // as a rollback does
     auto expected = std::next(model.begin(), static_cast<ptrdiff_t>(first));
     for (ZsetItem* item : taken) {
       REQUIRE(of(item) == *expected);

@@ -1,7 +1,9 @@
 // Sorted sets on several members: random commands at the head, of which followers, copies and undone scripts get the
 // ops; and the ranges of a large set beside those of a std::set.
 #include <algorithm>
+#include <ranges>
 #include <set>
+#include <sstream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -207,6 +209,35 @@ TEST_CASE("a large sorted set answers ranges as a std::set does") {
     std::reverse(inside.begin(), inside.end());
     REQUIRE(session.Run({"zrevrangebyscore", "z", concat(max), concat('(', min), "limit", concat(offset),
                          concat(limit)}) == reply_of(part()));
+  }
+}
+
+TEST_CASE("SORT with LIMIT and GEOSEARCH with COUNT answer with a part of the whole order") {
+  Session session(5);
+  for (int i = 0; i < 300; ++i)
+    session.Line(concat("geoadd z ", session.random.below(9), " 0 ", session.random.below(1000)));
+  const auto texts_of = [&](const std::string& line) {
+    std::vector<std::string> texts;
+    std::istringstream reply(session.Line(line));
+    for (std::string word; reply >> word;) {
+      if (!word.starts_with('*') && !word.starts_with('$')) texts.push_back(word);
+    }
+    return texts;
+  };
+  const auto part = [](const std::vector<std::string>& all, size_t first, size_t count) {
+    return all | std::views::drop(first) | std::views::take(count) | std::ranges::to<std::vector>();
+  };
+  for (const std::string_view options : {"asc", "desc", "alpha", "by nosort", "by nosort desc"}) {
+    const std::vector<std::string> all = texts_of(concat("sort z ", options));
+    REQUIRE(all.size() > 200);
+    for (const auto& [first, count] : {std::pair<size_t, size_t>{0, 0}, {0, 5}, {7, 9}, {100, 999}, {999, 1}}) {
+      CAPTURE(options, first, count);
+      CHECK(texts_of(concat("sort z ", options, " limit ", first, ' ', count)) == part(all, first, count));
+    }
+  }
+  for (const std::string_view order : {"asc", "desc"}) {
+    const std::string search = concat("geosearch z fromlonlat 3 0 byradius 999 km ", order);
+    CHECK(texts_of(search + " count 7") == part(texts_of(search), 0, 7));
   }
 }
 
