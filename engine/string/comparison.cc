@@ -1,10 +1,9 @@
 #include "engine/string/comparison.h"
 
-#include <xxhash.h>
-
 #include <memory>
 
 #include "base/check.h"
+#include "base/long_hashes.h"
 #include "base/text.h"
 
 namespace chainring::engine {
