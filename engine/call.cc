@@ -11,6 +11,7 @@
 #include "engine/change/copying.h"
 #include "engine/change/pieces.h"
 #include "engine/hash/expired_fields.h"
+#include "engine/string/combination.h"
 #include "engine/string/float_text.h"
 
 namespace chainring::engine {
@@ -23,7 +24,7 @@ constexpr uint64_t kSmallBytesMax = uint64_t{1} << 20;
 constexpr uint64_t kClonedBytesMax = uint64_t{64} << 10;
 // Of the payload of an op on elements that is not worth cutting.
 constexpr size_t kUncutBytesMax = 256;
-constexpr size_t kShortOpHeaderBytes = 5;
+constexpr size_t kUsualOpHeaderBytes = 8;  // with a key below 16 KiB and a payload below 256 MiB
 constexpr uint64_t kNanosPerElement = 250;
 
 // Whether no single op can name both keys.
@@ -80,7 +81,7 @@ void Call::bulk_paced(std::string_view text) {
                                    std::string_view more_payload) {
   std::string& out = ops.bytes_of(key.slot);
   const size_t payload_bytes = payload.size() + more_payload.size();
-  const size_t bytes = kShortOpHeaderBytes + key.text.size() + payload_bytes;
+  const size_t bytes = kUsualOpHeaderBytes + key.text.size() + payload_bytes;
   if (out.empty() && out.capacity() < bytes) out.reserve(bytes);  // most commands have one op
   append_op_header(out, code, key.db, key.text, payload_bytes);
   out.append(payload);
@@ -275,7 +276,8 @@ void Call::set_usage(const Key& key, uint64_t usage) {
 }
 
 void Call::change_store(const Key& key, OpCode code, std::string_view payload) {
-  const Status status = store.change(key, code, payload);
+  const Status status =
+      code == kStringCombine ? apply_combination(store, key, payload) : store.change(key, code, payload);
   ASSERT(status.ok(), "a handler's ops fit the value");
 }
 
@@ -353,6 +355,8 @@ void Call::copy(const Key& from, const Key& to) {
   }
   expect_change(source.elements(), source.memory_bytes());
   if (source.type() == ValueType::string) {
+    if (combine_everywhere(*this, BitOperation::combine_or, {&from, 1}, to, source.text_size(), source.deadline()))
+      return;
     TextScratch text;
     return set(to, source.text(text), source.deadline());
   }

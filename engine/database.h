@@ -74,6 +74,8 @@ struct ExecContext {
   const std::function<Millis(std::string_view key)>* time_of_key = nullptr;
   // PFCOUNT may keep in the value what it has computed, as Redis does. Not where the answer must change nothing.
   bool may_keep_results = false;
+  // An op may make each member compute a long string [combined-everywhere]. Followers cannot take such an op.
+  bool members_may_compute = false;
   Audience* audience = nullptr;  // not owned; nullptr: PUBLISH finds nobody
   uint32_t events = 0;           // of KeyspaceEvent: what the audience wants to hear. REQUIRES: 0 without an audience
   Pacer* pacer = nullptr;        // not owned; nullptr: the command runs to its end at once

@@ -90,6 +90,8 @@ static_assert(kOpsPerType * (1 + kValueTypeCount) <= UINT8_MAX + 1, "the code of
 
 // Of strings: the text at an offset; zeros fill a gap behind the string's end. Payload: offset varint, then the text.
 inline constexpr OpCode kStringWrite = element_op(ValueType::string, 0);
+// Of strings: a part is computed from other strings. Payload: a Combination (engine/string/combination.h).
+inline constexpr OpCode kStringCombine = element_op(ValueType::string, 1);
 
 struct Op {
   OpCode code = OpCode::set;

@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "engine/change/staging.h"
 #include "engine/packed/listpack.h"
+#include "engine/string/combination.h"
 
 namespace chainring::engine {
 namespace {
@@ -154,6 +155,7 @@ struct Application {
     const Entry* entry = store.find(key());
     if (!is_op_of(entry->type(), op.code)) return fault("the key holds another type");
     if (op.code == kStringWrite) return write();
+    if (op.code == kStringCombine) return apply_combination(store, key(), op.payload);
     if (entry->type() == ValueType::string) return fault("unknown op");
     return store.change(key(), op.code, op.payload);
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <optional>
 #include <vector>
 
 #include "base/bytes.h"
@@ -11,6 +12,7 @@
 #include "engine/change/staging.h"
 #include "engine/compression/compressed_value.h"
 #include "engine/ops.h"
+#include "engine/string/combination.h"
 #include "engine/zset/walk_order.h"
 
 namespace chainring::engine {
@@ -40,6 +42,14 @@ void add_beginning(const Entry& entry, Part& part, size_t piece_bytes, KeyOps op
   if (entry.is_protected()) ops.add(OpCode::protect, std::string_view());
 }
 
+std::string write_payload(size_t offset, std::string_view text) {
+  std::string payload;
+  ByteWriter writer(payload);
+  writer.varint(offset);
+  writer.raw(text);
+  return payload;
+}
+
 void add_more(const Entry& entry, Part& part, size_t piece_bytes, KeyOps ops) {
   if (entry.type() != ValueType::string) {
     const size_t bytes = std::min(piece_bytes, kElementsPieceBytes);
@@ -47,13 +57,7 @@ void add_more(const Entry& entry, Part& part, size_t piece_bytes, KeyOps ops) {
   }
   TextScratch scratch;
   const std::string_view piece = entry.text_part(part.place.at, piece_bytes, scratch);
-  if (!piece.empty()) {
-    std::string payload;
-    ByteWriter writer(payload);
-    writer.varint(part.place.at);
-    writer.raw(piece);
-    ops.add(kStringWrite, payload);
-  }
+  if (!piece.empty()) ops.add(kStringWrite, write_payload(part.place.at, piece));
   part.place.at += piece.size();
   part.place.end = part.place.at >= entry.text_size();
 }
@@ -66,7 +70,7 @@ class Copy {
 
   uint32_t send_more(size_t bytes_max);
   void send_whole(uint8_t db, const Entry& entry);
-  void take(const Op& op);
+  void take_all(std::string_view ops);
 
  private:
   enum class Has { nothing, part, all };
@@ -108,6 +112,8 @@ class Copy {
   uint32_t send_bucket();
   void send_later(const CopyCursor::Key& key);
 
+  void take(const Op& op);
+  void take_combination(const Op& op);
   void change_part(const CopyCursor::Key& key, Part& part, const Op& op);
   void rename_or_copy(const Op& op);
   void swap(const Op& op);
@@ -120,7 +126,9 @@ class Copy {
   LongOps* long_ops_;
   std::string payload_;
   std::vector<Entry*> bucket_;
-  uint64_t loaded_below_ = 0;  // a position in the database of the cursor
+  std::string_view taken_ops_;
+  std::optional<bool> moves_values_;  // whether one of those gives a value another name or database
+  uint64_t loaded_below_ = 0;         // a position in the database of the cursor
 };
 
 // An op after a long one waits in the cursor, and the receiver might forget its dictionary meanwhile.
@@ -282,6 +290,31 @@ void Copy::clear(const Op& op) {
   std::erase_if(cursor_.sent_early, [&](const CopyCursor::Key& key) { return is_cleared(key.first); });
 }
 
+// The copy may lack the sources, so it gets the result [combined-everywhere]. The store shows what later ops of the
+// record have made of that. This does no harm, since the copy gets those ops too, unless one of them moves the value.
+void Copy::take_combination(const Op& op) {
+  if (has(op.db, op.key) == Has::nothing) return;
+  if (!moves_values_) {
+    moves_values_ = false;
+    for_each_op(taken_ops_, [this](const Op& one, std::string_view) {
+      if (one.code == OpCode::rename || one.code == OpCode::copy || one.code == OpCode::swap_databases)
+        moves_values_ = true;
+    });
+  }
+  if (moves_values_ == true) return send_later({op.db, std::string(op.key)});
+  const Entry* const entry = store_.find(store_.key_in(slot_, op.key, op.db));
+  const std::optional<Combination> combination = Combination::parse(op.payload);
+  if (entry == nullptr || entry->type() != ValueType::string || !combination) return;
+  TextScratch scratch;
+  const std::string_view result = entry->text_part(combination->offset, combination->size, scratch);
+  take({kStringWrite, op.db, op.key, write_payload(combination->offset, result)});
+}
+
+void Copy::take_all(std::string_view ops) {
+  taken_ops_ = ops;
+  for_each_op(ops, [this](const Op& op, std::string_view) { take(op); });
+}
+
 void Copy::take(const Op& op) {
   if (op.code == OpCode::staged) {
     // The copy may lack the note, or have a part of it.
@@ -295,6 +328,7 @@ void Copy::take(const Op& op) {
     return clear(op);
   }
   if (op.code == OpCode::rename || op.code == OpCode::copy) return rename_or_copy(op);
+  if (op.code == kStringCombine) return take_combination(op);
   switch (has(op.db, op.key)) {
     case Has::nothing:
       return;
@@ -371,8 +405,7 @@ void copy_piece(const Entry& entry, const Key& key, Part& part, size_t bytes, st
 void copy_ops(const KeyStore& store, Slot slot, CopyCursor& cursor, std::string_view ops, std::string& out) {
   const size_t begin = out.size();
   LongOps long_ops;
-  Copy copy(store, slot, cursor, out, &long_ops);
-  for_each_op(ops, [&](const Op& op, std::string_view) { copy.take(op); });
+  Copy(store, slot, cursor, out, &long_ops).take_all(ops);
   queue_ops(cursor, out, begin, long_ops);
   send_queued(cursor, begin + ops.size(), out);  // so records cannot fill the queue faster than it drains
 }

@@ -4,6 +4,7 @@
 
 #include "engine/change/staging.h"
 #include "engine/op_layout.h"
+#include "engine/string/combination.h"
 #include "engine/value.h"
 
 namespace chainring::engine {
@@ -33,6 +34,7 @@ bool writes_string(const Op& op) {
 // What an op that is not cut takes beside its bytes.
 uint64_t nanos_of_whole(const Op& op) {
   if (op.code == OpCode::copy) return kCopyNanos;
+  if (op.code == kStringCombine) return Combination::parse(op.payload).value_or(Combination()).nanos();
   const auto nanos = layout_of(op.code).nanos_of_whole;
   return nanos == nullptr ? 0 : nanos(op.payload);
 }

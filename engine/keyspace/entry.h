@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <cstring>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -129,6 +130,13 @@ class Entry {
   // Keeps text() alive and unchanged, whatever happens to the entry. Returns nullptr if the text has to be copied.
   [[nodiscard]] std::shared_ptr<const OfferedMemory> lend_text() const {
     return encoding() == Encoding::raw ? long_string()->lend() : nullptr;
+  }
+  // See LongString::memo(). Other strings remember nothing.
+  [[nodiscard]] std::optional<uint64_t> memo() const {
+    return encoding() == Encoding::raw ? long_string()->memo() : std::nullopt;
+  }
+  void set_memo(uint64_t number) const {
+    if (encoding() == Encoding::raw) long_string()->set_memo(number);
   }
   // REQUIRES: encoding() == Encoding::integer.
   [[nodiscard]] int64_t integer() const;

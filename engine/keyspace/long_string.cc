@@ -2,12 +2,29 @@
 
 #include <algorithm>
 #include <cstring>
+#include <vector>
 
 #include "base/check.h"
 #include "base/long_memory.h"
 #include "engine/allocated_bytes.h"
 
 namespace chainring::engine {
+namespace {
+
+struct Memo {
+  const LongString* string = nullptr;
+  uint64_t number = 0;
+};
+
+// Few strings have a memo, so they share a small table. A memo counts only while its string has the flag.
+Memo& place_of_memo(const LongString* string) {
+  constexpr int kMemoIndexBits = 12;
+  constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
+  thread_local std::vector<Memo> memos(size_t{1} << kMemoIndexBits);
+  return memos[reinterpret_cast<uintptr_t>(string) * kGoldenRatio >> (64 - kMemoIndexBits)];
+}
+
+}  // namespace
 
 // All borrowers of a string share one.
 class LongString::Loan final : public OfferedMemory {
@@ -38,7 +55,7 @@ LongString* LongString::with_capacity(LongString* old, size_t capacity) {
 LongString* LongString::make(std::string_view text, size_t capacity) {
   ASSERT(text.size() <= capacity, "a string longer than its room");
   LongString* made = with_capacity(nullptr, capacity);
-  made->size_ = static_cast<uint32_t>(text.size());
+  made->note_change(text.size());
   text.copy(made->bytes_, text.size());
   return made;
 }
@@ -67,11 +84,22 @@ std::shared_ptr<const OfferedMemory> LongString::lend() {
   return std::make_shared<Loan>(*this);
 }
 
+std::optional<uint64_t> LongString::memo() const {
+  if (has_memo_ == 0) return std::nullopt;
+  const Memo& memo = place_of_memo(this);
+  return memo.string == this ? std::optional(memo.number) : std::nullopt;
+}
+
+void LongString::set_memo(uint64_t number) {
+  place_of_memo(this) = {this, number};
+  has_memo_ = 1;
+}
+
 bool LongString::replace(std::string_view text) {
   if (is_lent_ != 0) return false;
   if (text.size() != capacity() && (text.size() > capacity() || memory_bytes(text.size()) != memory_bytes(capacity())))
     return false;
-  size_ = static_cast<uint32_t>(text.size());
+  note_change(text.size());
   text.copy(bytes_, text.size());
   return true;
 }
@@ -90,17 +118,18 @@ LongString* LongString::overwritten(LongString* string, size_t offset, std::stri
   const size_t gap_end = string->allocation_bytes() >= kMappedBytes ? std::min(offset, old_capacity) : offset;
   if (gap_end > string->size_) std::memset(string->bytes_ + string->size_, 0, gap_end - string->size_);
   text.copy(string->bytes_ + offset, text.size());
-  string->size_ = static_cast<uint32_t>(size);
+  string->note_change(size);
   return string;
 }
 
 void LongString::truncate(size_t size) {
   ASSERT(size <= size_, "a string is cut within its text");
-  size_ = static_cast<uint32_t>(size);
+  note_change(size);
 }
 
 LongString* LongString::repacked(LongString* string, Allocator& allocator) {
   if (string->is_lent_ != 0 || string->allocation_bytes() >= kMappedBytes) return string;
+  string->has_memo_ = 0;  // the table may have an old memo for the new address
   return static_cast<LongString*>(allocator.repack(string));
 }
 

@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "base/shared_bytes.h"
@@ -32,6 +33,10 @@ class LongString {
   // at once when it changes, or whose spare capacity would stay alive without being counted.
   [[nodiscard]] std::shared_ptr<const OfferedMemory> lend();
 
+  // A number that a reader has computed from the text. It is forgotten when the text changes, and may be at any time.
+  [[nodiscard]] std::optional<uint64_t> memo() const;
+  void set_memo(uint64_t number);
+
   // Puts the text in the place of the string. Returns false if the string is lent, if the text does not fit, or if it
   // would waste memory here.
   [[nodiscard]] bool replace(std::string_view text);
@@ -48,10 +53,15 @@ class LongString {
   // For nullptr it makes a string whose size is not set. REQUIRES: `old` is not lent.
   [[nodiscard]] static LongString* with_capacity(LongString* old, size_t capacity);
   void leave_to_borrowers();
+  void note_change(size_t size) {
+    size_ = static_cast<uint32_t>(size);
+    has_memo_ = 0;
+  }
   [[nodiscard]] std::string_view room() const { return {bytes_, capacity()}; }
   [[nodiscard]] size_t allocation_bytes() const { return sizeof(LongString) + capacity(); }
 
-  uint32_t size_;
+  uint32_t size_ : 31;
+  uint32_t has_memo_ : 1;
   uint32_t capacity_ : 31;
   uint32_t is_lent_ : 1;
   char bytes_[];

@@ -1,17 +1,22 @@
 // Strings as bitmaps. Bit 0 is the highest one of the first byte. commands_bitfield.cc has BITFIELD.
 #include <algorithm>
 #include <bit>
-#include <cstring>
+#include <vector>
 
 #include "base/text.h"
 #include "engine/arguments.h"
 #include "engine/dispatch.h"
 #include "engine/string/bits.h"
+#include "engine/string/combination.h"
+#include "engine/string/kernels.h"
 
 namespace chainring::engine {
 namespace {
 
 using protocol::CommandId;
+
+// Reading so many bytes takes as long as looking at an element.
+constexpr size_t kScannedPerElement = 4 * kBytesPerElement;
 
 // Text of a string's entry; empty when there is none.
 std::string_view text_of(const Entry* entry, TextScratch& scratch) {
@@ -54,17 +59,13 @@ bool parse_unit(Call& call, size_t arg, BitRange& range) {
 }
 
 uint64_t bits_set(Call& call, std::string_view text) {
+  if (text.size() > kBytesPerPace && call.context.pacer != nullptr)
+    call.context.pacer->expect_elements(text.size() / kScannedPerElement);
   uint64_t count = 0;
-  while (!text.empty()) {
-    const std::string_view piece = text.substr(0, kBytesPerPace);
-    size_t at = 0;
-    for (uint64_t word; at + sizeof word <= piece.size(); at += sizeof word) {
-      std::memcpy(&word, piece.data() + at, sizeof word);
-      count += static_cast<uint64_t>(std::popcount(word));
-    }
-    for (; at < piece.size(); ++at) count += static_cast<uint64_t>(std::popcount(static_cast<uint8_t>(piece[at])));
-    text.remove_prefix(piece.size());
-    if (!text.empty()) call.pace(kElementsPerPace);
+  for (size_t at = 0; at < text.size(); at += kBytesPerPace) {
+    const std::string_view piece = text.substr(at, kBytesPerPace);
+    count += count_bits(piece);
+    call.step(piece.size() / kScannedPerElement * kBytesPerElement);
   }
   return count;
 }
@@ -90,6 +91,17 @@ void bitcount(Call& call) {
   call.reply.integer(static_cast<int64_t>(count));
 }
 
+// How many bytes at the front of the text have this value. The C library compares with vector instructions.
+size_t count_leading(std::string_view text, char byte) {
+  constexpr size_t kBlockBytes = 512;
+  size_t at = 0;
+  // All bytes of a block are equal if each one equals the next.
+  while (at + kBlockBytes < text.size() && text[at] == byte &&
+         text.substr(at, kBlockBytes) == text.substr(at + 1, kBlockBytes))
+    at += kBlockBytes;
+  return std::min(text.find_first_not_of(byte, at), text.size());
+}
+
 // The first bit of this value from `first` to `last`, or -1.
 int64_t find_bit(Call& call, std::string_view text, int64_t first, int64_t last, bool wanted) {
   const char skipped = wanted ? '\0' : '\xff';
@@ -97,11 +109,10 @@ int64_t find_bit(Call& call, std::string_view text, int64_t first, int64_t last,
     if (at % 8 == 0) {  // whole bytes without such a bit
       const size_t from = static_cast<size_t>(at / 8);
       const size_t end = std::min(static_cast<size_t>(last / 8) + 1, from + kBytesPerPace);
-      size_t byte = from;
-      while (byte < end && text[byte] == skipped) ++byte;
+      const size_t byte = from + count_leading(text.substr(from, end - from), skipped);
       at = static_cast<int64_t>(byte) * 8;
       if (byte == end) {
-        call.pace(kElementsPerPace);
+        call.step((end - from) / kScannedPerElement * kBytesPerElement);
         continue;
       }
     }
@@ -163,17 +174,6 @@ void setbit(Call& call) {
   call.overwrite(key, byte, {&changed, 1});
 }
 
-enum class BitOperation {
-  combine_and,
-  combine_or,
-  combine_xor,
-  invert,
-  first_only,        // DIFF: the bit is set in the first source and in no other
-  others_only,       // DIFF1: in another source and not in the first
-  first_and_others,  // ANDOR: in the first source and in another
-  exactly_one,       // ONE
-};
-
 struct NamedBitOperation {
   std::string_view name;
   BitOperation operation;
@@ -187,39 +187,6 @@ constexpr NamedBitOperation kBitOperations[] = {{"AND", BitOperation::combine_an
                                                 {"DIFF1", BitOperation::others_only, true},
                                                 {"ANDOR", BitOperation::first_and_others, true},
                                                 {"ONE", BitOperation::exactly_one}};
-
-template <class Combine>
-void combine_bytes(std::string& result, std::string_view text, Combine&& combine) {
-  for (size_t i = 0; i < text.size(); ++i) result[i] = static_cast<char>(combine(result[i], text[i]));
-}
-
-// Adds a source to `result`, which begins as zeros. The first source comes last, because some operations compare it
-// with the union of the others. Missing bytes count as zeros. ONE keeps in `seen` the bits of all sources so far.
-void combine(std::string& result, std::string& seen, std::string_view text, BitOperation operation) {
-  switch (operation) {
-    case BitOperation::combine_and:
-    case BitOperation::first_and_others:
-      combine_bytes(result, text, [](char a, char b) { return a & b; });
-      return std::fill(result.begin() + static_cast<ptrdiff_t>(text.size()), result.end(), '\0');
-    case BitOperation::combine_or:
-      return combine_bytes(result, text, [](char a, char b) { return a | b; });
-    case BitOperation::combine_xor:
-      return combine_bytes(result, text, [](char a, char b) { return a ^ b; });
-    case BitOperation::invert:
-      return combine_bytes(result, text, [](char, char b) { return ~b; });
-    case BitOperation::first_only:
-      combine_bytes(result, text, [](char others, char first) { return first & ~others; });
-      return std::fill(result.begin() + static_cast<ptrdiff_t>(text.size()), result.end(), '\0');
-    case BitOperation::others_only:
-      return combine_bytes(result, text, [](char others, char first) { return others & ~first; });
-    case BitOperation::exactly_one:
-      for (size_t i = 0; i < text.size(); ++i) {
-        result[i] = static_cast<char>((result[i] & ~text[i]) | (text[i] & ~seen[i]));
-        seen[i] = static_cast<char>(seen[i] | text[i]);
-      }
-      return;
-  }
-}
 
 const NamedBitOperation* parse_operation(Call& call) {
   const auto* const named = std::ranges::find_if(
@@ -237,39 +204,40 @@ const NamedBitOperation* parse_operation(Call& call) {
   return nullptr;
 }
 
+std::string combination_of(Call& call, BitOperation operation, std::span<const Key> sources, size_t size) {
+  std::string result;
+  result.reserve(size);
+  while (result.size() < size) {
+    const size_t at = result.size();
+    result.resize(std::min(size, at + kBytesPerPace));
+    const auto bytes_of = [&](size_t index, TextScratch& scratch) {
+      call.step(result.size() - at + sources[index].text.size());
+      const Entry* const entry = call.store.find(sources[index]);
+      return entry == nullptr ? std::string_view() : entry->text_part(at, kBytesPerPace, scratch);
+    };
+    combine_sources(operation, sources.size(), std::cref(bytes_of), std::span(result).subspan(at));
+  }
+  return result;
+}
+
 void bitop(Call& call) {
   const NamedBitOperation* const named = parse_operation(call);
   if (named == nullptr) return;
+  std::vector<Key> sources;
+  sources.reserve(call.args.size() - 3);
   size_t size = 0;
   for (size_t i = 3; i < call.args.size(); ++i) {
-    const Entry* entry = call.find(call.key(i));
+    const Entry* entry = call.find(sources.emplace_back(call.key(i)));
     if (!call.is_string_or_absent(entry)) return;
     if (entry != nullptr) size = std::max(size, entry->text_size());
   }
   const Key target = call.key(2);
   if (size == 0) {
     if (call.find(target) != nullptr) call.remove(target);
-    return call.reply.integer(0);
+  } else if (!combine_everywhere(call, named->operation, sources, target, size, kNoDeadline)) {
+    call.expect_change(1, size);
+    call.set(target, combination_of(call, named->operation, sources, size), kNoDeadline);
   }
-  call.expect_change(1, size);
-  std::string result;
-  result.reserve(size);
-  std::string part, seen;
-  for (size_t at = 0; at < size; at += part.size()) {
-    part.assign(std::min(size - at, kBytesPerPace), '\0');
-    if (named->operation == BitOperation::exactly_one) seen = part;
-    for (size_t i = call.args.size() - 1; i >= 3; --i) {
-      TextScratch scratch;
-      const std::string_view text = text_of(call.find(call.key(i)), scratch);
-      const bool begins_and = named->operation == BitOperation::combine_and && i == call.args.size() - 1;
-      const bool unites = begins_and || (named->needs_two_sources && i > 3);
-      combine(part, seen, text.substr(std::min(at, text.size()), part.size()),
-              unites ? BitOperation::combine_or : named->operation);
-      call.step(part.size());
-    }
-    result.append(part);
-  }
-  call.set(target, result, kNoDeadline);
   call.reply.integer(static_cast<int64_t>(size));
 }
 

@@ -1,9 +1,11 @@
 // Strings as HyperLogLogs.
 #include <algorithm>
-#include <string>
+#include <optional>
+#include <vector>
 
 #include "engine/arguments.h"
 #include "engine/dispatch.h"
+#include "engine/string/combination.h"
 #include "engine/string/hyperloglog.h"
 
 namespace chainring::engine {
@@ -14,41 +16,42 @@ using Change = HyperLogLog::Change;
 
 constexpr std::string_view kCorruptHyperLogLog = "INVALIDOBJ Corrupted HLL object detected";
 
-// Whether the key has a HyperLogLog or is absent; the error when not.
-bool is_hyperloglog_or_absent(Call& call, const Entry* entry) {
-  if (!call.is_string_or_absent(entry)) return false;
-  TextScratch scratch;
-  if (entry == nullptr || HyperLogLog::looks_valid(entry->text(scratch))) return true;
-  return refuse(call, "WRONGTYPE Key is not a valid HyperLogLog string value.");
+// The text of a key's HyperLogLog, which is empty for an absent key. Writes the error if the key holds anything else.
+std::optional<std::string_view> hyperloglog_text(Call& call, const Entry* entry, TextScratch& scratch) {
+  if (entry == nullptr) return std::string_view();
+  if (!call.is_string_or_absent(entry)) return std::nullopt;
+  const std::string_view text = entry->text(scratch);
+  if (HyperLogLog::looks_valid(text)) return text;
+  call.reply.error("WRONGTYPE Key is not a valid HyperLogLog string value.");
+  return std::nullopt;
 }
 
-// REQUIRES: a HyperLogLog, if it is there.
-HyperLogLog hyperloglog_of(const Entry* entry) {
-  TextScratch scratch;
-  return entry == nullptr ? HyperLogLog() : HyperLogLog(std::string(entry->text(scratch)));
-}
-
-// Makes `text` the key's string. Of a long one only what has changed becomes part of the op.
-void store_hyperloglog(Call& call, const Key& key, const Entry* entry, std::string_view text) {
+// Replaces the key's string `old` by `text`. Of a long one, only the blocks that have changed become ops.
+void store_hyperloglog(Call& call, const Key& key, const Entry* entry, std::string_view old, std::string_view text) {
   if (entry == nullptr) return call.set(key, text, kNoDeadline);
-  TextScratch scratch;
-  const std::string_view old = entry->text(scratch);
   if (text.size() < old.size() || old.size() <= kPackedBytesMax) return call.set(key, text, entry->deadline());
-  const auto first = std::mismatch(old.begin(), old.end(), text.begin()).second;
-  auto last = text.end();
-  if (text.size() == old.size()) {
-    while (last != first && last[-1] == old[static_cast<size_t>(last - text.begin()) - 1]) --last;
+  constexpr size_t kBlockBytes = 128;
+  struct Range {
+    size_t begin;
+    size_t end;
+  };
+  std::vector<Range> ranges;  // all are found first, because a write may free `old`
+  for (size_t at = 0; at < text.size(); at += kBlockBytes) {
+    if (at < old.size() && old.substr(at, kBlockBytes) == text.substr(at, kBlockBytes)) continue;
+    // Each op repeats the key, so a shorter gap is cheaper to write again.
+    if (ranges.empty() || at - ranges.back().end > key.text.size()) ranges.push_back({at, at});
+    ranges.back().end = at + kBlockBytes;
   }
-  if (first == last) return;
-  const auto offset = static_cast<size_t>(first - text.begin());
-  call.overwrite(key, offset, text.substr(offset, static_cast<size_t>(last - first)));
+  for (const auto [begin, end] : ranges) call.overwrite(key, begin, text.substr(begin, end - begin));
 }
 
 void pfadd(Call& call) {
   const Key key = call.key(1);
   const Entry* entry = call.find(key);
-  if (!is_hyperloglog_or_absent(call, entry)) return;
-  HyperLogLog log = hyperloglog_of(entry);
+  TextScratch scratch;
+  const std::optional<std::string_view> old = hyperloglog_text(call, entry, scratch);
+  if (!old) return;
+  HyperLogLog log(*old);
   bool changed = entry == nullptr;
   for (const std::string_view element : call.args.subspan(2)) {
     call.step(element.size());
@@ -59,68 +62,78 @@ void pfadd(Call& call) {
   call.reply.integer(changed);
   if (!changed) return;
   log.forget_cardinality();
-  store_hyperloglog(call, key, entry, log.text());
+  store_hyperloglog(call, key, entry, *old, log.text());
 }
 
-// Raises the registers to those of the arguments' keys, from `first` on. `dense`: whether one of them is. Writes the
-// error and returns false when one is no HyperLogLog.
-bool merge_keys(Call& call, size_t first, HyperLogLog::Registers& registers, bool& dense) {
-  for (size_t i = first; i < call.args.size(); ++i) {
-    const Entry* entry = call.find_to_read(call.key(i));
-    if (!is_hyperloglog_or_absent(call, entry)) return false;
-    if (entry == nullptr) continue;
+// Raises the registers to those of all keys. `dense`: whether one of them is. Writes the error and returns false when
+// one is no HyperLogLog.
+bool merge_keys(Call& call, Registers& registers, bool& dense) {
+  for (size_t i = 1; i < call.args.size(); ++i) {
     TextScratch scratch;
-    const std::string_view text = entry->text(scratch);
+    const std::optional<std::string_view> text = hyperloglog_text(call, call.find_to_read(call.key(i)), scratch);
+    if (!text) return false;
+    if (text->empty()) continue;
     call.step(sizeof registers);
-    dense = dense || HyperLogLog::is_dense(text);
-    if (!HyperLogLog::merge(text, registers)) return refuse(call, kCorruptHyperLogLog);
+    dense = dense || HyperLogLog::is_dense(*text);
+    if (!HyperLogLog::merge(*text, registers)) return refuse(call, kCorruptHyperLogLog);
   }
   return true;
 }
 
-void pfcount(Call& call) {
+// Most reads may not change the value, so they leave the count in its memo.
+void count_one_key(Call& call) {
   const Key key = call.key(1);
-  const bool single = call.args.size() == 2;
-  if (single) {
-    const Entry* entry = call.find(key);
-    TextScratch scratch;
-    const bool has_text = entry != nullptr && entry->type() == ValueType::string;
-    const std::string_view text = has_text ? entry->text(scratch) : std::string_view();
-    if (HyperLogLog::looks_valid(text)) {
-      if (const auto kept = HyperLogLog::kept_cardinality(text)) {
-        static_cast<void>(call.find_to_read(key));
-        return call.reply.integer(static_cast<int64_t>(*kept));
-      }
-    }
-  }
-  HyperLogLog::Registers registers{};
+  const Entry* entry = call.find_to_read(key);
+  if (entry == nullptr) return call.reply.integer(0);
+  TextScratch scratch;
+  const std::optional<std::string_view> text = hyperloglog_text(call, entry, scratch);
+  if (!text) return;
+  if (const auto kept = HyperLogLog::kept_cardinality(*text)) return call.reply.integer(static_cast<int64_t>(*kept));
+  call.step(text->size());  // also with a memo, because memos depend on addresses and pacing must not
+  std::optional<uint64_t> cardinality = entry->memo();
+  if (!cardinality) cardinality = HyperLogLog::estimate(*text);
+  if (!cardinality) return call.reply.error(kCorruptHyperLogLog);
+  call.reply.integer(static_cast<int64_t>(*cardinality));
+  if (!call.context.may_keep_results) return entry->set_memo(*cardinality);
+  HyperLogLog log(*text);
+  log.keep_cardinality(*cardinality);
+  store_hyperloglog(call, key, entry, *text, log.text());
+}
+
+void pfcount(Call& call) {
+  if (call.args.size() == 2) return count_one_key(call);
+  Registers registers{};
   bool dense = false;
-  if (!merge_keys(call, 1, registers, dense)) return;
-  const uint64_t cardinality = HyperLogLog::estimate(registers);
-  call.reply.integer(static_cast<int64_t>(cardinality));
-  const Entry* entry = call.store.find(key);
-  if (!single || entry == nullptr || !call.context.may_keep_results) return;
-  HyperLogLog log = hyperloglog_of(entry);
-  log.keep_cardinality(cardinality);
-  store_hyperloglog(call, key, entry, log.text());
+  if (merge_keys(call, registers, dense)) call.reply.integer(static_cast<int64_t>(HyperLogLog::estimate(registers)));
+}
+
+bool merge_everywhere(Call& call, const Entry* entry, size_t size) {
+  std::vector<Key> keys;
+  for (size_t i = 1; i < call.args.size(); ++i, call.step()) keys.push_back(call.key(i));
+  return combine_everywhere(call, std::nullopt, keys, keys[0], size,
+                            entry == nullptr ? kNoDeadline : entry->deadline());
 }
 
 void pfmerge(Call& call) {
-  HyperLogLog::Registers registers{};
+  Registers registers{};
   bool dense = false;
-  if (!merge_keys(call, 1, registers, dense)) return;
+  if (!merge_keys(call, registers, dense)) return;
   const Key key = call.key(1);
   const Entry* entry = call.find(key);
-  HyperLogLog log = hyperloglog_of(entry);
-  bool valid = !dense || log.make_dense();
-  for (size_t i = 0; i < registers.size() && valid; ++i) {
+  TextScratch scratch;
+  const std::string_view old = entry == nullptr ? std::string_view() : entry->text(scratch);
+  HyperLogLog log(old);
+  if (dense) log.make_dense(registers);
+  for (size_t i = 0; i < registers.size() && !dense; ++i) {
     if (registers[i] == 0) continue;
-    valid = log.raise(i, registers[i], call.store.context().limits.hll_sparse_max_bytes) != Change::corrupt;
+    const Change change = log.raise(i, registers[i], call.store.context().limits.hll_sparse_max_bytes);
+    if (change == Change::corrupt) return call.reply.error(kCorruptHyperLogLog);
   }
-  if (!valid) return call.reply.error(kCorruptHyperLogLog);
   log.forget_cardinality();
   call.reply.ok();
-  store_hyperloglog(call, key, entry, log.text());
+  const std::string_view text = log.text();
+  if (dense && old.size() <= text.size() && old != text && merge_everywhere(call, entry, text.size())) return;
+  store_hyperloglog(call, key, entry, old, text);
 }
 
 }  // namespace

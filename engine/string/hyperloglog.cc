@@ -5,7 +5,6 @@
 #include <cmath>
 #include <cstring>
 #include <limits>
-#include <utility>
 
 namespace chainring::engine {
 namespace {
@@ -14,13 +13,13 @@ constexpr std::string_view kHyperLogLogMagic = "HYLL";
 constexpr size_t kEncodingAt = 4;
 constexpr size_t kCardinalityAt = 8;
 constexpr size_t kHeaderSize = 16;
+static_assert(kHeaderSize >= kBytesBeforePacked);
 constexpr char kDense = 0, kSparse = 1;
 constexpr uint64_t kStale = uint64_t{1} << 63;  // of the cardinality
 
 constexpr uint32_t kIndexBits = 14;
-constexpr uint32_t kRegisterBits = 6;
 constexpr uint32_t kRankMax = 64 - kIndexBits + 1;
-constexpr size_t kDenseSize = kHeaderSize + HyperLogLog::kRegisterCount * kRegisterBits / 8;
+constexpr size_t kDenseSize = kHeaderSize + kRegisterCount * kRegisterBits / 8;
 
 constexpr size_t kShortRunMax = 64;
 constexpr size_t kValueRunMax = 4;
@@ -55,12 +54,29 @@ struct Run {
 };
 
 // Size 0 when it is cut off.
-Run run_at(std::string_view text, size_t at) {
+inline Run run_at(std::string_view text, size_t at) {
   const auto first = static_cast<uint8_t>(text[at]);
-  if ((first & 0x80) != 0) return {1, (first & 3u) + 1, static_cast<uint8_t>((first >> 2 & 0x1f) + 1)};
-  if ((first & 0x40) == 0) return {1, (first & 0x3fu) + 1, 0};
+  if ((first & 0xc0) != 0x40) {
+    // Runs of zeros and of values alternate at random, so a mask is faster than a branch.
+    const uint32_t of_value = 0u - (first >> 7u);
+    return {1, (first & (0x3fu ^ (of_value & 0x3cu))) + 1, static_cast<uint8_t>(((first >> 2 & 0x1f) + 1) & of_value)};
+  }
   if (at + 1 == text.size()) return {};
   return {2, ((first & 0x3fu) << 8 | static_cast<uint8_t>(text[at + 1])) + 1, 0};
+}
+
+// Calls visit(index of its first register, run) for each run. Returns false when the text is corrupt.
+template <class Visit>
+bool for_each_sparse_run(std::string_view text, const Visit& visit) {
+  size_t index = 0;
+  for (size_t at = kHeaderSize; at < text.size();) {
+    const Run run = run_at(text, at);
+    if (run.size == 0 || run.length > kRegisterCount - index) return false;
+    visit(index, run);
+    index += run.length;
+    at += run.size;
+  }
+  return index == kRegisterCount;
 }
 
 void append_run(std::string& out, size_t length, uint8_t value) {
@@ -126,12 +142,30 @@ double tau(double x) {
   return sum / 3;
 }
 
+uint64_t estimate_by(const RegisterHistogram& histogram) {
+  constexpr double kAlpha = 0.721347520444481703680;  // 1 / (2 ln 2)
+  constexpr double kCount = kRegisterCount;
+  double sum = kCount * tau((kCount - histogram[kRankMax]) / kCount);
+  uint32_t value = kRankMax - 1;
+  while (sum == 0 && value >= 1 && histogram[value] == 0) --value;
+  for (; value >= 1; --value) sum = (sum + histogram[value]) * 0.5;
+  sum += kCount * sigma(histogram[0] / kCount);
+  return static_cast<uint64_t>(std::llroundl(static_cast<long double>(kAlpha * kCount * kCount / sum)));
+}
+
 }  // namespace
 
-HyperLogLog::HyperLogLog() : text_(kHyperLogLogMagic) {
-  text_.resize(kHeaderSize);
-  text_[kEncodingAt] = kSparse;
-  append_run(text_, kRegisterCount, 0);
+HyperLogLog::HyperLogLog(std::string_view text) : original_(text) {
+  if (!text.empty()) return;
+  changed_ = kHyperLogLogMagic;
+  changed_.resize(kHeaderSize);
+  changed_[kEncodingAt] = kSparse;
+  append_run(changed_, kRegisterCount, 0);
+}
+
+std::string& HyperLogLog::text_to_change() {
+  if (changed_.empty()) changed_ = original_;
+  return changed_;
 }
 
 bool HyperLogLog::looks_valid(std::string_view text) {
@@ -148,10 +182,10 @@ std::optional<uint64_t> HyperLogLog::kept_cardinality(std::string_view text) {
 }
 
 void HyperLogLog::keep_cardinality(uint64_t cardinality) {
-  std::memcpy(text_.data() + kCardinalityAt, &cardinality, sizeof cardinality);
+  std::memcpy(text_to_change().data() + kCardinalityAt, &cardinality, sizeof cardinality);
 }
 
-void HyperLogLog::forget_cardinality() { keep_cardinality(load_cardinality(text_) | kStale); }
+void HyperLogLog::forget_cardinality() { keep_cardinality(load_cardinality(text()) | kStale); }
 
 HyperLogLog::Change HyperLogLog::add(std::string_view element, size_t sparse_bytes_max) {
   constexpr uint64_t kSeed = 0xadc83b19;
@@ -161,22 +195,28 @@ HyperLogLog::Change HyperLogLog::add(std::string_view element, size_t sparse_byt
 }
 
 HyperLogLog::Change HyperLogLog::raise(size_t index, uint8_t value, size_t sparse_bytes_max) {
-  if (!is_dense(text_)) return raise_sparse(index, value, sparse_bytes_max);
-  if (dense_register(text_, index) >= value) return Change::none;
-  set_dense_register(text_, index, value);
+  if (!is_dense(text())) return raise_sparse(index, value, sparse_bytes_max);
+  if (dense_register(text(), index) >= value) return Change::none;
+  set_dense_register(text_to_change(), index, value);
   return Change::done;
 }
 
 HyperLogLog::Change HyperLogLog::raise_sparse(size_t index, uint8_t value, size_t sparse_bytes_max) {
-  const auto raise_dense = [&] { return make_dense() ? raise(index, value, sparse_bytes_max) : Change::corrupt; };
+  const std::string_view old = text();
+  const auto raise_dense = [&] {
+    Registers registers{};
+    if (!merge(old, registers)) return Change::corrupt;
+    make_dense(registers);
+    return raise(index, value, sparse_bytes_max);
+  };
   if (value > kSparseValueMax) return raise_dense();
   size_t before = kHeaderSize;  // the run before that of the register
   size_t at = kHeaderSize;
   size_t first = 0;
   Run run;
   for (;; at += run.size, first += run.length) {
-    if (at >= text_.size()) return Change::corrupt;
-    run = run_at(text_, at);
+    if (at >= old.size()) return Change::corrupt;
+    run = run_at(old, at);
     if (run.size == 0) return Change::corrupt;
     if (index < first + run.length) break;
     before = at;
@@ -187,8 +227,8 @@ HyperLogLog::Change HyperLogLog::raise_sparse(size_t index, uint8_t value, size_
   append_run(runs, index - first, run.value);
   append_run(runs, 1, value);
   append_run(runs, first + run.length - index - 1, run.value);
-  if (runs.size() > run.size && text_.size() + runs.size() - run.size > sparse_bytes_max) return raise_dense();
-  text_.replace(at, run.size, runs);
+  if (runs.size() > run.size && old.size() + runs.size() - run.size > sparse_bytes_max) return raise_dense();
+  text_to_change().replace(at, run.size, runs);
   join_runs(before);
   forget_cardinality();
   return Change::done;
@@ -197,15 +237,15 @@ HyperLogLog::Change HyperLogLog::raise_sparse(size_t index, uint8_t value, size_
 // Joins runs of the same value where one run can hold both. Only those near a change can have become such.
 void HyperLogLog::join_runs(size_t from) {
   constexpr int kRunsLookedAt = 5;
-  for (int i = 0; i < kRunsLookedAt && from < text_.size(); ++i) {
-    const Run run = run_at(text_, from);
+  for (int i = 0; i < kRunsLookedAt && from < changed_.size(); ++i) {
+    const Run run = run_at(changed_, from);
     if (run.size == 0) return;
-    if (run.value > 0 && from + 1 < text_.size()) {
-      const Run next = run_at(text_, from + 1);
+    if (run.value > 0 && from + 1 < changed_.size()) {
+      const Run next = run_at(changed_, from + 1);
       if (next.value == run.value && run.length + next.length <= kValueRunMax) {
         std::string joined;
         append_run(joined, run.length + next.length, run.value);
-        text_.replace(from, 2, joined);
+        changed_.replace(from, 2, joined);
         continue;
       }
     }
@@ -213,52 +253,36 @@ void HyperLogLog::join_runs(size_t from) {
   }
 }
 
-bool HyperLogLog::make_dense() {
-  if (is_dense(text_)) return true;
-  Registers registers{};
-  if (!merge(text_, registers)) return false;
-  text_.resize(kHeaderSize);
-  text_.resize(kDenseSize);
-  text_[kEncodingAt] = kDense;
-  for (size_t i = 0; i < kRegisterCount; ++i) {
-    if (registers[i] != 0) set_dense_register(text_, i, registers[i]);
-  }
-  return true;
+void HyperLogLog::make_dense(const Registers& registers) {
+  std::string& dense = text_to_change();
+  dense.resize(kDenseSize);
+  dense[kEncodingAt] = kDense;
+  pack_registers(registers, &dense[kHeaderSize]);
 }
 
 bool HyperLogLog::merge(std::string_view text, Registers& registers) {
   if (is_dense(text)) {
-    for (size_t i = 0, at = kHeaderSize; i < kRegisterCount; i += 4, at += 3) {  // four registers in three bytes
-      const uint32_t bits = static_cast<uint8_t>(text[at]) | uint32_t{static_cast<uint8_t>(text[at + 1])} << 8 |
-                            uint32_t{static_cast<uint8_t>(text[at + 2])} << 16;
-      for (uint32_t j = 0; j < 4; ++j) {
-        registers[i + j] = std::max(registers[i + j], static_cast<uint8_t>(bits >> j * kRegisterBits & 0x3f));
-      }
-    }
+    raise_to_packed(&text[kHeaderSize], registers);
     return true;
   }
-  size_t index = 0;
-  for (size_t at = kHeaderSize; at < text.size();) {
-    const Run run = run_at(text, at);
-    if (run.size == 0 || run.length > kRegisterCount - index) return false;
+  return for_each_sparse_run(text, [&](size_t index, const Run& run) {
     for (size_t i = 0; run.value > 0 && i < run.length; ++i) {
       registers[index + i] = std::max(registers[index + i], run.value);
     }
-    index += run.length;
-    at += run.size;
-  }
-  return index == kRegisterCount;
+  });
 }
 
-uint64_t HyperLogLog::estimate(const Registers& registers) {
-  constexpr double kAlpha = 0.721347520444481703680;  // 1 / (2 ln 2)
-  constexpr double kCount = kRegisterCount;
-  std::array<uint32_t, 1 << kRegisterBits> histogram{};
-  for (const uint8_t value : registers) ++histogram[value];
-  double sum = kCount * tau((kCount - histogram[kRankMax]) / kCount);
-  for (uint32_t value = kRankMax - 1; value >= 1; --value) sum = (sum + histogram[value]) * 0.5;
-  sum += kCount * sigma(histogram[0] / kCount);
-  return static_cast<uint64_t>(std::llroundl(static_cast<long double>(kAlpha * kCount * kCount / sum)));
+uint64_t HyperLogLog::estimate(const Registers& registers) { return estimate_by(histogram_of(registers)); }
+
+std::optional<uint64_t> HyperLogLog::estimate(std::string_view text) {
+  if (is_dense(text)) {
+    Registers registers{};
+    raise_to_packed(&text[kHeaderSize], registers);
+    return estimate(registers);
+  }
+  RegisterHistogram histogram{};
+  const auto count = [&](size_t, const Run& run) { histogram[run.value] += static_cast<uint32_t>(run.length); };
+  return for_each_sparse_run(text, count) ? std::optional(estimate_by(histogram)) : std::nullopt;
 }
 
 }  // namespace chainring::engine

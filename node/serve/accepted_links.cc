@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/text.h"
+#include "engine/string/combination.h"
 #include "peer/path_check.h"
 
 namespace chainring::node {
@@ -20,6 +21,8 @@ constexpr size_t kMemberBytesPerTurn = size_t{32} << 10;
 constexpr size_t kBlockedInputBytesMax = 4 * AcceptedLinks::kReadAheadBytesMax;
 // Elements of large values are copied in no useful order, so each of them costs some cache misses.
 constexpr size_t kCopyWeight = 8;
+// A record that combines long strings has few bytes, so its work counts instead [combined-everywhere].
+constexpr uint64_t kNanosPerMemberByte = 128;
 // A router's link that was not read for so long is closed without reading it, since a write in its input may be as old.
 // A link stays unread when this process stood still, or under backpressure. A router sends a write only within
 // request-timeout-ms, and this node takes it no later than kUnreadMax after that. So no write arrives after its sender
@@ -159,7 +162,9 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     std::shared_ptr<const std::string> owner;
     const bool is_piece = frame.type == FrameType::piece;
     if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
+    const uint64_t combined_before = engine::nanos_of_combinations();
     on_frame(conn, peer, frame);
+    member_bytes += (engine::nanos_of_combinations() - combined_before) / kNanosPerMemberByte;
     if (!peer.is_router()) continue;
     peer.share.add_request(frame.size);
     peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);

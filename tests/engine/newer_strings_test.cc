@@ -209,6 +209,32 @@ TEST_CASE("BITOP ONE: each part of a long string is combined by itself") {
   CHECK(session.Line("bitcount to") == ":4000000\r\n");
 }
 
+TEST_CASE("BITPOS: finds the only bit at either side of a block's edge") {
+  const int64_t at = GENERATE(0, 4095, 4096, 4104, 8192, 15999);
+  Session session;
+  session.Line("setbit k 15999 0");
+  session.Line(concat("setbit k ", at, " 1"));
+  CHECK(session.Line("bitpos k 1") == concat(':', at, "\r\n"));
+  session.Line("bitop not k k");
+  CHECK(session.Line("bitpos k 0") == concat(':', at, "\r\n"));
+  CHECK(session.Line("bitcount k") == ":15999\r\n");
+}
+
+TEST_CASE("PFCOUNT: a count that is not stored follows each change") {
+  Session storing, reading;
+  reading.may_keep_results = false;
+  for (int round = 0; round < 6; ++round) {  // the value is packed, then sparse, then dense
+    for (int i = 0; i < 5 << (2 * round); i += 1 + round / 2) {
+      for (Session* const session : {&storing, &reading}) session->Line(concat("pfadd k ", round, '-', i));
+    }
+    const std::string count = storing.Line("pfcount k");
+    CHECK(reading.Line("pfcount k") == count);
+    CHECK(reading.Line("pfcount k") == count);
+    CHECK(reading.ops.empty());
+    CHECK(reading.Line("pfcount k k") == count);
+  }
+}
+
 TEST_CASE("BITCOUNT: a start without an end counts to the end, as in Valkey") {
   Session session;
   session.Line("set k foobar");

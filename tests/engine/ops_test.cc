@@ -143,7 +143,7 @@ TEST_CASE("Database.apply: refuses what is malformed or does not fit") {
 
   CHECK(refused(encoded(static_cast<OpCode>(0), "k")));
   CHECK(refused(encoded(static_cast<OpCode>(15), "k")));
-  CHECK(refused(encoded(element_op(ValueType::string, 1), "k")));
+  CHECK(refused(encoded(element_op(ValueType::string, 2), "k")));
   CHECK(refused(encoded(element_op(ValueType::hash, 0), "k")));
   CHECK(refused(put("k", "v", -5)));
   CHECK(refused(encoded(OpCode::put, "k", "short")));

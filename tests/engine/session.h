@@ -42,6 +42,8 @@ class Session {
   protocol::RespVersion version = protocol::RespVersion::resp2;
   size_t reply_bytes_max = protocol::kReplyBytesMax;
   size_t script_bytes_max = ExecContext().script_bytes_max;
+  bool may_keep_results = true;
+  bool members_may_compute = false;
   Pacer* pacer = nullptr;
   const char* lent = nullptr;
   std::optional<Slot> slot;

@@ -67,11 +67,15 @@ constexpr std::string_view kWrites[] = {"set {k}s text",
 struct WrittenSlot : engine::Pacer {
   explicit WrittenSlot(WireVersion wire_version) : version(Release(), wire_version) {
     session.database.follow(version);
-    for (const std::string_view line : kWrites) {
-      INFO(line);
-      REQUIRE_FALSE(session.Line(line).starts_with('-'));
-      for (const auto& of_slot : session.ops.slots()) add_ops(of_slot.bytes, line);
-    }
+    for (const std::string_view line : kWrites) write(line);
+    if (wire_version < kGrowthVersion) return;
+    session.members_may_compute = true;
+    for (const std::string_view line : {"setbit {k}w 40000 1", "bitop not {k}w {k}w", "del {k}w"}) write(line);
+  }
+  void write(std::string_view line) {
+    INFO(line);
+    REQUIRE_FALSE(session.Line(line).starts_with('-'));
+    for (const auto& of_slot : session.ops.slots()) add_ops(of_slot.bytes, line);
   }
   void add_ops(std::string_view ops, std::string_view origin) {
     engine::for_each_op(ops, [&](const engine::Op& op, std::string_view bytes) {
