@@ -78,7 +78,10 @@ double latitude_distance(double a, double b) { return kEarthRadius * std::fabs(t
 int steps_for(double radius, double latitude) {
   if (radius == 0) return kStepsMax;
   int steps = 1;
-  for (; radius < kHalfMapMeters; radius *= 2) ++steps;
+  while (radius < kHalfMapMeters) {
+    radius *= 2;
+    ++steps;
+  }
   steps -= 2;
   if (std::fabs(latitude) > 66) --steps;
   if (std::fabs(latitude) > 80) --steps;
