@@ -115,7 +115,7 @@ constexpr LongCase kLongCases[] = {
     {"rpush k | #", "ltrim k 12000 12010"},
     {"rpush k | #", "rpop k 29000", true},
     {"rpush k | #", "sort k desc store to", true},
-    {"rpush k | #", "copy k to", true},
+    {"rpush k | # so-many-bytes-that-no-member-clones-the-list", "copy k to", true},
     {"sadd k 7", "sadd k | # 7"},
     {"sadd k a | #", "srem k | #"},
     {"sadd k | #", "spop k 20000", true},
@@ -226,6 +226,31 @@ TEST_CASE("is_long: by bytes, by elements, and by what short ops remove", "[shor
   rig.head.Run({"set", "s", std::string(400'000, 'v')});
   CHECK_FALSE(is_long(rig.ops()));
   CHECK(rig.follow() == 1);
+}
+
+TEST_CASE("COPY: the members clone a list of up to 1 MiB, once in a record", "[short-records]") {
+  LongChanges rig;
+  rig.run("rpush k | #");
+  rig.follow();
+  rig.run("copy k to");
+  CHECK(rig.ops().size() < 20);
+  rig.follow();
+  rig.run("eval for\ti=1,3\tdo\tredis.call('copy','k','{k}'..i)end 0");
+  CHECK(rig.ops().size() > 2 * size_t{kManyElements} * 5);
+  rig.follow();
+}
+
+TEST_CASE("a command with a limit does not read the rest of a large value") {
+  LongChanges rig;
+  rig.run("zadd k | # #");
+  rig.run("eval for\ti=1,30000\tdo\tredis.call('geoadd','{k}g',i/1e6,0,i)end 0");
+  rig.paced = true;
+  for (const std::string_view line : {"zintercard 2 k k limit 3", "sort k by nosort desc limit 20000 3",
+                                      "geosearch {k}g fromlonlat 0 0 byradius 50 km count 3 any"}) {
+    CAPTURE(line);
+    CHECK_FALSE(rig.run(line).starts_with('-'));
+    CHECK(rig.paces <= 2);
+  }
 }
 
 TEST_CASE("a gap in a long string has zeros, also where a write was undone") {
