@@ -332,8 +332,7 @@ bool Store::has_turn(const Execution& execution, const RequestKeys& keys) {
   engine::ExecContext context = context_for(execution);
   context.members_may_compute = !chains_.stream().is_on();
   if (may_take_long(execution, keys)) return executions.start(execution, context, keys.hashes(), false);
-  context.slots = here;                             // for FLUSHALL
-  context.may_keep_results = !memory.is_standby();  // the follower's next change would not discard such a result
+  context.slots = here;  // for FLUSHALL
   if (!protocol::runs_script(*execution.command)) context.key_hash = execution.key_hash;
   if (!run_and_reply(execution, keys, context)) committer.settle(execution, context.now, ops_, keys.hashes(), reply_);
 }
@@ -457,7 +456,7 @@ Store::Outcome Store::execute(const protocol::Transaction& transaction, const Re
   }
   const Slot slot = requested.slot;
   engine::ExecContext context = context_for(requested);
-  context.may_keep_results = !memory.is_standby();
+  context.may_keep_results = !memory.is_standby();  // the follower's next change would not discard such a result
   context.members_may_compute = !chains_.stream().is_on();
   std::vector<uint64_t> watched;
   Watches::add_watched_keys(transaction.marks, watched);

@@ -202,10 +202,8 @@ struct CommandSpec {
   return command.has(kNoMandatoryKeys) || command.search.kind == KeySearch::Kind::sort;
 }
 // Whether the command only reads, and only the keys that key_positions() finds. Members that follow may then answer it.
-// PFCOUNT is marked as read-only, but it may cache its result in the value.
 [[nodiscard]] inline bool reads_named_keys(const CommandSpec& command) {
-  return command.has(kReadonly) && takes_keys(command) && command.id != CommandId::pfcount &&
-         !touches_other_keys(command);
+  return command.has(kReadonly) && takes_keys(command) && !touches_other_keys(command);
 }
 
 // Whether the command may put its key into another database.

@@ -378,11 +378,11 @@ TEST_CASE("key_positions: behind STORE") {
 }
 
 TEST_CASE("reads_named_keys: not what may touch other keys, or write") {
-  for (const CommandId id : {CommandId::get, CommandId::zunion, CommandId::hgetall, CommandId::xread}) {
+  for (const CommandId id : {CommandId::get, CommandId::zunion, CommandId::pfcount, CommandId::xread}) {
     CHECK(reads_named_keys(command(id)));
   }
-  for (const CommandId id : {CommandId::set, CommandId::eval_ro, CommandId::sort_ro, CommandId::pfcount,
-                             CommandId::dbsize, CommandId::watch}) {
+  for (const CommandId id :
+       {CommandId::set, CommandId::eval_ro, CommandId::sort_ro, CommandId::dbsize, CommandId::watch}) {
     CHECK_FALSE(reads_named_keys(command(id)));
   }
 }
