@@ -12,7 +12,7 @@ namespace chainring::engine {
 namespace {
 
 // Below this size, and above this number of sources, sending the result is cheaper than computing it again.
-constexpr size_t kCombinedBytesMin = 4096;
+constexpr size_t kCombinedBytesMin = 1024;
 constexpr size_t kCombinedSourcesMax = 16;
 constexpr size_t kCombinedNameBytesMax = 1024;           // of all keys together, since each op repeats them
 constexpr size_t kCombinedBytesMax = size_t{256} << 10;  // by one op
