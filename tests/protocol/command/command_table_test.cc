@@ -280,7 +280,8 @@ TEST_CASE("command_table: flags and types agree with the documentation") {
     CHECK(row.has(kLockCommand) == (row.group == Group::lock));
     CHECK(row.has(kRingCommand) == row.name.starts_with("ring|"));
     CHECK(takes_keys(row) == (!row.key_use.empty() && row.key_use != "not_key"));
-    if (reads_named_keys(row)) CHECK(row.key_use.starts_with("RO"));
+    // COMMAND describes PFCOUNT as Redis does, where it stores its count in the value.
+    if (reads_named_keys(row) && row.id != CommandId::pfcount) CHECK(row.key_use.starts_with("RO"));
   }
 }
 
