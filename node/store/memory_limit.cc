@@ -33,14 +33,13 @@ constexpr uint64_t kStreamParts = 4;
 constexpr size_t kKeptSlotsDroppedPerTurnMax = 1024;
 // A dictionary takes 0.1 MiB, which a small cache has a better use for.
 constexpr uint64_t kCompressedCacheMin = 4 << 20;
-// Freeing a very large value has pauses, which leave processor time to other processes on the host. Waking up
-// after a pause costs as much as freeing several hundred elements.
-constexpr size_t kFreedKeysPerStep = 1000;
+// Freeing a very large value has pauses, which leave processor time to other processes on the host.
+constexpr size_t kFreedKeysPerStep = 400;
 constexpr Micros kFreeInterval = kMicrosPerMilli / 2;
 // Freed elements are scattered, so their pages can hold other sizes only when nearly all are gone. Freeing therefore
 // has to be so many times as fast as storing, and a turn takes up to so many steps for that [deleted-is-free].
 constexpr uint64_t kFreedBytesPerStoredByte = 8;
-constexpr size_t kFreeingStepsPerTurnMax = 100;
+constexpr size_t kFreeingStepsPerTurnMax = 256;
 
 // The part that is free near the limit is for writes that are on their way. The member is not near any more when twice
 // as much is free, so that small changes around the bound are not reported each time.
