@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <utility>
 
 #include "base/host_port.h"
 #include "base/settings/worker_name.h"
@@ -109,11 +110,11 @@ Result<Settings::NamedAddress> Survivor::start_new_group() const {
   return Status(ErrorCode::corrupt, "this host names no coordinator");
 }
 
-Status Survivor::await_generation(int64_t generation, console::Interrupts& interrupts) const {
+Status Survivor::await_generation(uint64_t generation, console::Interrupts& interrupts) const {
   const Micros end = io::read_mono() + kSurvivorReplyTimeout * kMicrosPerMilli;
   do {
     const Result<client::RedisReply> saved = ask_survivor(directory_, client::kHostGenerationRequest);
-    if (!saved || saved->integer >= generation) return saved.status();
+    if (!saved || std::cmp_greater_equal(saved->integer, generation)) return saved.status();
   } while (io::read_mono() < end && interrupts.wait(kAskSurvivorEvery));
   return {ErrorCode::unavailable, "this host has not saved that yet, so keep it running and the old hosts stopped"};
 }

@@ -29,7 +29,7 @@ class Survivor {
   // Sets this host's coordinator aside. Returns the address of its empty successor, which is starting.
   [[nodiscard]] Result<Settings::NamedAddress> start_new_group() const;
   // Waits until this host has saved the generation. Before that, it would follow the old hosts after a restart.
-  [[nodiscard]] Status await_generation(int64_t generation, console::Interrupts& interrupts) const;
+  [[nodiscard]] Status await_generation(uint64_t generation, console::Interrupts& interrupts) const;
 
  private:
   std::string directory_;
