@@ -1,5 +1,5 @@
 // What ends with a leader's term, and what outlasts it [state-of-a-term].
-#include "raft/core.h"
+#include "raft/raft.h"
 #include "tests/coordinator/cluster/direct_client.h"
 #include "tests/coordinator/cluster/group.h"
 
