@@ -11,9 +11,9 @@ namespace {
 // The number behind the first byte of a line, and the rest behind the line.
 int64_t take_header(std::string_view& reply) {
   int64_t number = 0;
-  const char* const end = std::from_chars(reply.data() + 1, reply.data() + reply.size(), number).ptr;
+  const auto [end, error] = std::from_chars(reply.data() + 1, reply.data() + reply.size(), number);
   reply.remove_prefix(static_cast<size_t>(end - reply.data()));
-  ASSERT(reply.starts_with("\r\n"), "our own replies are well-formed");
+  ASSERT(error == std::errc() && reply.starts_with("\r\n"), "our own replies are well-formed");
   reply.remove_prefix(2);
   return number;
 }

@@ -184,11 +184,12 @@ Quicklist::Location Quicklist::insert(Location before, std::string_view text, co
 }
 
 Quicklist::Location Quicklist::fill(Location before, ListTexts& texts, const BlockLimit& limit) {
+  std::string_view text;
+  if (!ListTexts(texts).next(text)) return before;  // most pushes have one element
   Block& block = writable(before);
   Listpack pack = block.pack();
   const size_t room = limit.bytes - std::min<size_t>(limit.bytes, pack.total_bytes());
   Listpack::Batch batch;
-  std::string_view text;
   for (ListTexts rest = texts;
        size_t{block.size} + batch.size() < limit.elements && rest.next(text) && batch.add(text, room);)
     texts = rest;

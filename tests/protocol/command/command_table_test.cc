@@ -379,7 +379,8 @@ TEST_CASE("key_positions: behind STORE") {
 }
 
 TEST_CASE("reads_named_keys: not what may touch other keys, or write") {
-  for (const CommandId id : {CommandId::get, CommandId::zunion, CommandId::pfcount, CommandId::xread}) {
+  for (const CommandId id :
+       {CommandId::get, CommandId::zunion, CommandId::hgetall, CommandId::pfcount, CommandId::xread}) {
     CHECK(reads_named_keys(command(id)));
   }
   for (const CommandId id :
