@@ -1,8 +1,9 @@
 #include "base/world/log_frame.h"
 
+#include <xxhash.h>
+
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/long_hashes.h"
 
 namespace chainring {
 namespace {

@@ -1,9 +1,10 @@
 #include "engine/string/comparison.h"
 
+#include <xxhash.h>
+
 #include <memory>
 
 #include "base/check.h"
-#include "base/long_hashes.h"
 #include "base/text.h"
 
 namespace chainring::engine {
