@@ -58,7 +58,7 @@ void StreamBacklog::drop_oldest_cuts() {
 
 protocol::TransactionDate StreamBacklog::date_now(bool only_moves) const {
   if (!has_dates_ || number_ == 0 || table_ == nullptr) return {};
-  return {number_, table_->era(), only_moves};
+  return {number_, table_->era(), only_moves, table_->placement().has_one_slot()};
 }
 
 // [moves-in-order]. Within one slot and one cut, the records without an era come first. That also holds after a
@@ -69,8 +69,8 @@ protocol::TransactionDate StreamBacklog::date_now(bool only_moves) const {
   protocol::RecordStamp stamp{is_dated ? date_.cut : number_};
   const bool has_era = placement.is_moving() || stamp.cut <= table_came_in_;
   stamp.is_left_out = date_.only_moves;
-  stamp.has_all_keys = names_no_key && placement.has_one_slot();
-  if (stamp.cut == number_ && !has_era && !stamp.is_left_out && !stamp.has_all_keys) return {};
+  stamp.has_one_slot = names_no_key && (is_dated ? date_.has_one_slot : placement.has_one_slot());
+  if (stamp.cut == number_ && !has_era && !stamp.is_left_out && !stamp.has_one_slot) return {};
   if (has_era) stamp.era = is_dated ? date_.era : table_->era();
   if (placement.is_moving() && stamp.era == table_->era() && !stamp.is_left_out) {
     uint32_t index = 0;
@@ -101,10 +101,11 @@ protocol::TransactionDate StreamBacklog::date_now(bool only_moves) const {
     leaving += is_leaving ? 1 : 0;
     ++index;
     if (!followers_need(op)) return;
-    if (!engine::changes_whole_slot(op.code))
-      return add_entry(stamp.cut, head, 2 * stamp.era - (is_leaving ? 1 : 0), {head.slot, bytes});
-    const uint16_t flag = stamp.has_all_keys ? protocol::StreamEntry::kHasAllKeys : 0;
-    add_entry(stamp.cut, head, protocol::Stage::kFlush, {static_cast<uint16_t>(head.slot | flag), bytes});
+    if (engine::changes_whole_slot(op.code)) {
+      if (!stamp.has_one_slot) return add_entry(stamp.cut, head, protocol::Stage::kFlush, {head.slot, bytes});
+      if (head.slot != protocol::kHomeSlot) return;  // the slot was empty, and the home has the same op
+    }
+    add_entry(stamp.cut, head, 2 * stamp.era - (is_leaving ? 1 : 0), {head.slot, bytes});
   });
   drop_oldest_cuts();
 }
@@ -124,7 +125,7 @@ void StreamBacklog::add_entry(Cut cut, const protocol::RecordHead& head, uint64_
       stage.flushes = found->second;
   }
   std::vector<std::string>& blocks = segment.blocks[stage];
-  const size_t needed = sizeof(entry.slot_and_flag) + kVarintBytesMax + entry.ops.size();
+  const size_t needed = sizeof(entry.slot) + kVarintBytesMax + entry.ops.size();
   if (blocks.empty() || blocks.back().size() + needed > kStreamBlockBytes) {
     const size_t room = blocks.empty() ? needed : std::max(needed, kStreamBlockBytes);
     blocks.emplace_back().reserve(room);
@@ -185,7 +186,7 @@ void StreamBacklog::read(const protocol::StreamRequest& request, std::string& ou
       const std::string_view from = reader.rest();
       protocol::StreamEntry entry;
       reader(entry);
-      if (wanted[entry.slot()]) out.append(from.substr(0, from.size() - reader.rest().size()));
+      if (wanted[entry.slot]) out.append(from.substr(0, from.size() - reader.rest().size()));
     }
   }
   reply.entries = out;

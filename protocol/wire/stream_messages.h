@@ -35,8 +35,9 @@ inline constexpr size_t kStreamHistoryDigits = 32;
 struct TransactionDate {
   Cut cut = kNoCut;  // kNoCut: it has no date
   uint64_t era = 0;
-  bool only_moves = false;  // it changes no name or value [stream-goes-on]
-  void fields(auto& a) { a(cut, era, only_moves); }
+  bool only_moves = false;    // it changes no name or value [stream-goes-on]
+  bool has_one_slot = false;  // all keys were at home
+  void fields(auto& a) { a(cut, era, only_moves, has_one_slot); }
 };
 
 // A record may have an EarlierAnswer with this number, before that of its messages. The reply is a RecordStamp.
@@ -46,15 +47,15 @@ struct RecordStamp {
   Cut cut = 0;
   uint64_t era = 0;  // 0 unless a move may concern that cut [moves-in-order]
   bool is_left_out = false;
-  bool has_all_keys = false;           // its slot
+  bool has_one_slot = false;           // it names no key, and all keys were at home [flush-divides]
   std::vector<uint32_t> leaving = {};  // the ascending indexes of the ops on keys that now belong to another slot
-  void fields(auto& a) { a(cut, era, is_left_out, has_all_keys, leaving); }
+  void fields(auto& a) { a(cut, era, is_left_out, has_one_slot, leaving); }
 };
 
 // The records of a segment are applied in the order of their stages. Within a stage, only each slot's order matters.
 struct Stage {
   static constexpr uint64_t kFlush = UINT64_MAX;
-  uint32_t flushes = 0;  // how many flushes and swaps came earlier in the segment [flush-divides]
+  uint32_t flushes = 0;  // how many flushes and swaps of all slots came earlier in the segment [flush-divides]
   uint64_t step = 0;     // twice the era, less one for ops that are `leaving`; kFlush for the next flush itself
   void fields(auto& a) { a(flushes, step); }
   friend auto operator<=>(const Stage&, const Stage&) = default;
@@ -62,11 +63,9 @@ struct Stage {
 
 // Some ops of one record.
 struct StreamEntry {
-  static constexpr uint16_t kHasAllKeys = 0x8000;
-  uint16_t slot_and_flag = 0;
+  Slot slot = 0;
   std::string_view ops;
-  [[nodiscard]] Slot slot() const { return static_cast<Slot>(slot_and_flag & ~kHasAllKeys); }
-  void fields(auto& a) { a(slot_and_flag, ops); }
+  void fields(auto& a) { a(slot, ops); }
 };
 
 struct StreamPlace {

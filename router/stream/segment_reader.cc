@@ -59,12 +59,11 @@ Status SegmentReader::translate(protocol::Stage stage, std::string_view entries,
     reader(entry);
     if (reader.failed()) return {ErrorCode::corrupt, "a node has sent malformed records"};
     if (stage.step != protocol::Stage::kFlush) {
-      if (Status added = commands_.add(entry.slot(), entry.ops, out); !added.ok()) return added;
+      if (Status added = commands_.add(entry.slot, entry.ops, out); !added.ok()) return added;
       continue;
     }
     if (!flush_) flush_ = Flush{stage, std::string(entry.ops)};
     ++flush_->slots;
-    flush_->has_all_keys |= (entry.slot_and_flag & protocol::StreamEntry::kHasAllKeys) != 0;
     flush_->is_uniform &= entry.ops == flush_->op;
   }
   return {};
@@ -73,7 +72,7 @@ Status SegmentReader::translate(protocol::Stage stage, std::string_view entries,
 // [flush-divides]
 Status SegmentReader::end_flush(std::string& out) {
   const Flush flush = *std::exchange(flush_, std::nullopt);
-  if (!flush.is_uniform || (flush.slots != kSlotCount && !flush.has_all_keys))
+  if (!flush.is_uniform || flush.slots != kSlotCount)
     return {ErrorCode::not_found, "a FLUSHALL, FLUSHDB or SWAPDB has not run in all slots at once"};
   return commands_.add(0, flush.op, out);
 }

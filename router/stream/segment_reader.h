@@ -42,7 +42,6 @@ class SegmentReader {
     protocol::Stage stage;
     std::string op;
     size_t slots = 0;
-    bool has_all_keys = false;
     bool is_uniform = true;
   };
 

@@ -134,6 +134,20 @@ TEST_CASE("Stream: flushes and swaps divide a segment", "[flush-divides]") {
   CHECK(scene.follower.full_copies() == 1);
 }
 
+TEST_CASE("Stream: a flush at home comes before the writes of a move in the same cut", "[flush-divides]") {
+  StreamScene scene({.nodes = 3, .stream_backlog = 8, .begins_unsharded = true});
+  const bool flushes_again = GENERATE(false, true);
+  scene.await_cut();
+  scene.ask(0, {{"FLUSHDB"}, {"SET", "a", "at home"}});
+  REQUIRE(scene.ask(0, {{"RING", "RULES", "REMOVE", "**", "MOVE"}}).value().integer == 1);
+  scene.wait([&] { return !scene.table().placement().has_one_slot(); });
+  scene.ask(0, {{"SET", "a", "spread"}});
+  if (flushes_again) scene.ask(0, {{"SWAPDB", "0", "1"}});
+  scene.end_move();
+  scene.catch_up();
+  CHECK(scene.follower.full_copies() == 1);
+}
+
 TEST_CASE("Stream: a flush of only some slots costs a full copy", "[flush-divides]") {
   StreamScene scene;
   REQUIRE(scene.ask_at(scene.hosts().node(scene.node(0))->port(), {{"FLUSHALL"}}).value().text == "OK");
