@@ -518,7 +518,7 @@ void Node::call_waiters() {
 void Node::continue_executions() {
   if (store_.busy.any() && !view_.serving()) store_.executions.abort_all();
   const bool was_busy = store_.busy.any();
-  store_.executions.resume();
+  store_.executions.resume(view_.now.mono);
   if (!was_busy || store_.busy.any()) return;
   // The next long command may be waiting for the slot, and would keep it busy again [upkeep-by-key].
   expire_at_ = view_.now.mono;

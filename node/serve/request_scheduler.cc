@@ -314,7 +314,8 @@ std::string_view RequestScheduler::busy_error(Slot slot, Micros came_at) const {
   const Micros threshold = view_.settings.number(Setting::busy_reply_threshold) * kMicrosPerMilli;
   if (threshold == 0) return {};
   const bool waits_long = came_at + view_.request_timeout() / 4 * 3 <= view_.now.mono;
-  return store_.executions.busy_error(slot, waits_long ? view_.now.mono : view_.now.mono - threshold);
+  const Micros least_run = waits_long ? std::min(threshold, view_.request_timeout() / 2) : threshold;
+  return store_.executions.busy_error(slot, view_.now.mono - least_run);
 }
 
 // A transaction with a recorded lock may be acknowledged already [prepared-hidden]. One that records its lock later is

@@ -39,7 +39,7 @@ class RequestScheduler {
   // SCRIPT KILL and FUNCTION KILL. Stops the scripts whose first slot is among these, and returns their number.
   size_t kill_scripts(std::span<const protocol::SlotRange> slots, bool functions);
   // Redis' BUSY error if a script has run in the slot (kNoSlot: in any) for busy-reply-threshold; otherwise empty. A
-  // request that is about to time out gets the error earlier.
+  // request that is about to time out gets the error earlier, if the script has caused most of its wait.
   [[nodiscard]] std::string_view busy_error(Slot slot, Micros came_at) const;
 
   // Goes on with parked requests, up to a limit, and gives up those that are late. Call it once in a turn, behind

@@ -75,10 +75,10 @@ std::vector<std::pair<Slot, Destination>> LongExecutions::suspended() const {
   return found;
 }
 
-std::string_view LongExecutions::busy_error(Slot slot, Micros came_by) const {
+std::string_view LongExecutions::busy_error(Slot slot, Micros began_by) const {
   for (const auto& run : suspended_) {
     if (slot != protocol::kNoSlot && run->requested.slot != slot) continue;
-    if (run->script == nullptr || run->winds_up() || run->requested.to.came_at > came_by) continue;
+    if (run->script == nullptr || run->winds_up() || !run->was_suspended || run->first_resumed_at > began_by) continue;
     return protocol::is_function(*run->script) ? protocol::errors::kBusyFunction : protocol::errors::kBusyScript;
   }
   return {};
@@ -237,9 +237,10 @@ std::unique_ptr<ResumableExecution> LongExecutions::take_suspended(const Resumab
   return taken;
 }
 
-void LongExecutions::resume() {
+void LongExecutions::resume(Micros now) {
   budget_ = kElementsPerTurn;
   for (size_t left = suspended_.size(); left > 0 && budget_ > 0; --left) {
+    if (!suspended_.front()->was_suspended) suspended_.front()->first_resumed_at = now;
     std::unique_ptr<ResumableExecution> run = take_suspended(*suspended_.front());
     const bool ended = run->resume(budget_);
     after_slice(std::move(run), ended);

@@ -51,7 +51,7 @@ class LongExecutions {
   void start(const protocol::Transaction& transaction, const RequestContext& requested,
              const engine::ExecContext& context, std::vector<uint64_t>& key_hashes);
   // Goes on with what is suspended, each time a bounded part. Call it once in a turn, with a valid lease.
-  void resume();
+  void resume(Micros now);
   // Whether resume() would get on.
   [[nodiscard]] bool any_ready() const;
   // A numbered write came again, maybe by another link, while its execution is suspended: it will be answered there.
@@ -71,8 +71,8 @@ class LongExecutions {
   [[nodiscard]] std::vector<std::pair<Slot, Destination>> suspended() const;
   // The function (FCALL) that has run for longest, of those that are suspended; nullptr for none.
   [[nodiscard]] const ResumableExecution* longest_function() const;
-  // Redis' error when the slot (kNoSlot: any) is busy with a script whose request came by `came_by`; else empty.
-  [[nodiscard]] std::string_view busy_error(Slot slot, Micros came_by) const;
+  // Redis' error when the slot (kNoSlot: any) is busy with a script that has run since `began_by`; else empty.
+  [[nodiscard]] std::string_view busy_error(Slot slot, Micros began_by) const;
   // Whether an execution of one slot notes its change under this id at present.
   [[nodiscard]] bool is_noting(const protocol::TransactionId& id) const;
   // Whether a suspended execution in the slot has changes from before this cut.

@@ -71,6 +71,7 @@ class ResumableExecution final : private engine::Pacer {
   uint64_t rules_number = 0;                      // of the placement rules when it began
   bool member_read = false;                       // a read at a member that is not the head
   bool was_suspended = false;
+  Micros first_resumed_at = 0;  // REQUIRES: was_suspended
 
   // What came of it, when it has ended.
   std::string reply;

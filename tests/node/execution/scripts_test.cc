@@ -92,6 +92,24 @@ TEST_CASE("Scripts: after busy-reply-threshold others who want the slot are told
   CHECK(scene.replies(router) == Said{"1 8 1 ", "1 0 1 " + busy});
 }
 
+TEST_CASE("Scripts: the time that a script has waited before it began does not make its slot busy") {
+  Scene scene;
+  scene.serve({kSelf});
+  const ConnId first = scene.client();
+  const ConnId second = scene.client();
+  const ConnId waits = scene.client();
+  CHECK(scene.say(waits, "CONFIG SET lua-time-limit 1000") == "+OK\r\n");
+  CHECK(tell(scene, first, {"EVAL", kEndless, "1", "{t}a"}).empty());
+  CHECK(tell(scene, second, {"EVAL", kEndless, "1", "{t}a"}).empty());
+  scene.advance(900'000);
+  CHECK(scene.say(scene.client(), "SCRIPT KILL") == "+OK\r\n");
+  CHECK(scene.say(waits, "GET {t}a").empty());
+  scene.advance(900'000);
+  CHECK(scene.net.take_output(waits).empty());
+  scene.advance(200'000);
+  CHECK(scene.net.take_output(waits) == protocol::error_reply(protocol::errors::kBusyScript));
+}
+
 TEST_CASE("Scripts: a command on several slots that meets a busy one gets BUSY, and only EXEC gets EXECABORT") {
   Scene scene;
   scene.serve({kSelf});
