@@ -213,7 +213,7 @@ class HostRun final : HostSocket::Owner {
     }
     if (news->identity.generation != state_.identity->generation) backup_.decide_now();
     const bool was_unsure = std::exchange(is_unsure_, false);
-    if (news->is_coordinator_obsolete || news->identity != state_.identity || was_unsure)
+    if (news->is_coordinator_obsolete || news->identity != state_.identity || was_unsure || has_unsaved_identity_)
       warn_unless_kept(adopt(std::move(news->identity), news->is_coordinator_obsolete));
     if (news->is_coordinator_spare && planned_.front().process.role != kCoordinatorRole) discard(kCoordinatorRole);
   }
@@ -226,7 +226,9 @@ class HostRun final : HostSocket::Owner {
       is_unsure_ = !moved.ok();
       if (!moved.ok()) return moved;
     }
-    const Status saved = identity == state_.identity ? Status() : save_host_identity(directory_, identity);
+    const bool is_on_disk = identity == state_.identity && !has_unsaved_identity_;
+    const Status saved = is_on_disk ? Status() : save_host_identity(directory_, identity);
+    has_unsaved_identity_ = !saved.ok();
     state_.identity = std::move(identity);
     const Status applied = apply_plan();
     return saved.ok() ? applied : saved;
@@ -248,7 +250,7 @@ class HostRun final : HostSocket::Owner {
     return nodes;
   }
 
-  [[nodiscard]] uint64_t generation() const override { return state_.identity->generation; }
+  [[nodiscard]] uint64_t generation() const override { return has_unsaved_identity_ ? 0 : state_.identity->generation; }
 
   Result<std::string> start_new_group() override {
     if (is_coordinator_off_)
@@ -384,6 +386,7 @@ class HostRun final : HostSocket::Owner {
   std::string claim_;                                     // see claim_of()
   std::string rival_;                                     // as last logged
   bool is_coordinator_off_ = false;
+  bool has_unsaved_identity_ = false;
   bool is_unsure_ = false;  // whether a recovery has replaced the group of its coordinator
   bool has_surveyed_ = false;
   bool has_served_ = false;

@@ -23,7 +23,7 @@ class HostSocket {
     // The others are called only after that has succeeded.
     [[nodiscard]] virtual std::vector<std::string> listed_nodes() const = 0;
     [[nodiscard]] virtual Result<std::string> start_new_group() = 0;
-    [[nodiscard]] virtual uint64_t generation() const = 0;
+    [[nodiscard]] virtual uint64_t generation() const = 0;  // 0 while its identity is not saved
   };
 
   // A failure is only logged, because a host serves without the socket, for example on a full disk.

@@ -133,6 +133,21 @@ class Survivors(ListedHosts):
         self.lose(1)
         self.check_keys(4)
 
+    def test_a_host_saves_its_identity_when_its_disk_allows_that_again(self):
+        self.begin()
+        (identity,) = self.folder(1).rglob("identity.toml")
+        obstacle = identity.with_name("identity.toml.new")
+        obstacle.mkdir()
+        self.lose(3)
+        self.edit(1, 2, listed=(1, 2, 4))
+        self.start(4, listed=(1, 2, 4))
+        self.apply_list("--yes")
+        self.await_log(1, "identity.toml.new")
+        (other,) = self.folder(2).rglob("identity.toml")
+        wait_for("the new group", lambda: address(4) in other.read_text() and address(3) not in other.read_text(), 60)
+        obstacle.rmdir()
+        wait_for("the saved identity", lambda: address(4) in identity.read_text(), 60)
+
     def test_old_hosts_return_to_a_survivor_that_has_restarted_too(self):
         self.options = ["--appendfsync", "always"]
         self.begin()
