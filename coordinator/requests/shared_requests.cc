@@ -112,8 +112,7 @@ raft::Index SharedRequests::propose(LeaderRequest request, Result<Entry> entry) 
     return 0;
   }
   entry->tag = request.tag;
-  const bool waits = pending_.request_bytes >= static_cast<uint64_t>(replies_.budget().in_flight) ||
-                     replies_.must_wait_for_log(growth.entry_bytes);
+  const bool waits = has_no_room() || replies_.must_wait_for_log(growth.entry_bytes);
   const auto index = waits ? std::nullopt : group_.propose(*entry);
   if (index) {
     pending_.request_bytes += pending.request_bytes;
@@ -154,11 +153,14 @@ void SharedRequests::run(LeaderRequest request) {
   if (!refusal.empty()) return propose(Result<ScriptsEntry>(Status(ErrorCode::invalid_argument, std::string(refusal))));
   Result<ScriptsEntry> entry = plan_scripts(request.command(), state_.scripts().catalogue());
   // A proposed entry may be from the same client, so the log has to order the read behind it [client-order].
-  const bool needs_log = !entry.ok() || entry->verb != ScriptsVerb::read || !proposed_.empty() ||
-                         pending_.request_bytes >= static_cast<uint64_t>(replies_.budget().in_flight);
+  const bool needs_log = !entry.ok() || entry->verb != ScriptsVerb::read || !proposed_.empty() || has_no_room();
   if (needs_log) return propose(std::move(entry));
   reads_.push_back({++last_read_, request.origin, state_.scripts().read(request.command(), longest_function())});
   pending_.request_bytes += sizeof(Read) + reads_.back().reply.size();
+}
+
+bool SharedRequests::has_no_room() const {
+  return pending_.request_bytes >= static_cast<uint64_t>(replies_.budget().in_flight);
 }
 
 void SharedRequests::confirmed(uint64_t round) {

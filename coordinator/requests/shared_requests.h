@@ -84,6 +84,7 @@ class SharedRequests {
   void answer(const LeaderRequest& request, const RequestOutcome& outcome);
   [[nodiscard]] Result<UsersEntry> plan_users(const LeaderRequest& request) const;
   [[nodiscard]] bool has_user_change_due() const { return !user_changes_.empty() && !group_.is_pending(users_index_); }
+  [[nodiscard]] bool has_no_room() const;  // for the bytes of a further request
   void broadcast();
   [[nodiscard]] const protocol::RunningFunction* longest_function() const;
 

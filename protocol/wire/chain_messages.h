@@ -150,8 +150,7 @@ struct KeptSlot {
 };
 struct Learn {
   std::vector<LearnRun> runs;
-  // Those of these slots of which the learner has a copy already; ascending. A copy that follows the tail is named only
-  // in the first request on a link.
+  // Those of these slots of which the learner has a copy already; ascending.
   std::vector<KeptSlot> kept = {};
   void fields(auto& a) { a(runs, kept); }
 };

@@ -295,6 +295,7 @@ inline constexpr uint16_t kFailsFast = kRequestRing;
 // From a router before kGrowthVersion to a node: `client` is to be ignored.
 inline constexpr uint16_t kIgnoresClient = kRequestAddressed;
 // On a plain FLUSHALL, FLUSHDB or SWAPDB: no other slot gets it, so it is misplaced unless this one has all keys.
+// The same holds for a SlotsRequest that asks only the home.
 inline constexpr uint16_t kOnlySlot = kRequestSingle;
 // From kGrowthVersion on, on a write to a node without kRequestSpans: its client has no earlier unanswered request for
 // this slot, and no write of the sender to this slot has an unknown outcome [unchanged-waits-alone].
