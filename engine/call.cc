@@ -11,7 +11,6 @@
 #include "engine/change/copying.h"
 #include "engine/change/pieces.h"
 #include "engine/hash/expired_fields.h"
-#include "engine/stream/stream.h"
 #include "engine/string/combination.h"
 #include "engine/string/float_text.h"
 #include "engine/zset/walk_order.h"
@@ -28,13 +27,6 @@ constexpr uint64_t kClonedBytesMax = uint64_t{64} << 10;
 constexpr size_t kUncutBytesMax = 256;
 constexpr size_t kUsualOpHeaderBytes = 8;  // with a key below 16 KiB and a payload below 256 MiB
 constexpr uint64_t kNanosPerElement = 250;
-
-// Whether cloning the value only copies whole blocks. For kSmallBytesMax of those, a member needs no longer than for
-// kClonedBytesMax of single elements.
-bool is_in_blocks(const Entry& entry) {
-  if (entry.type() != ValueType::stream) return entry.type() == ValueType::list;
-  return static_cast<const Stream*>(entry.value().data)->groups().empty();
-}
 
 // Whether no single op can name both keys.
 bool are_apart(const Key& first, const Key& second) {
@@ -358,9 +350,7 @@ void Call::rename(const Key& from, const Key& to) {
 
 void Call::copy(const Key& from, const Key& to) {
   const Entry& source = *store.find(from);
-  // The size of the ops does not show the memory of a clone, so a script or a transaction gets only one larger clone.
-  const uint64_t cloned_bytes_max = ops.empty() && is_in_blocks(source) ? kSmallBytesMax : kClonedBytesMax;
-  if (source.memory_bytes() <= cloned_bytes_max && !are_apart(from, to)) {
+  if (source.memory_bytes() <= kClonedBytesMax && !are_apart(from, to)) {
     store.copy(from, to);
     add_op(from, OpCode::copy, concat(static_cast<char>(to.db), to.text));
     return pace(source.elements());

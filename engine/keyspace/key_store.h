@@ -218,6 +218,9 @@ class KeyStore {
   // Grows with each change of a note, in whatever slot.
   [[nodiscard]] uint64_t note_changes() const { return note_changes_; }
   // What memory_bytes() counts of keys and elements that are gone.
+  // The estimated time of all combinations so far, which the size of their ops does not show [combined-everywhere].
+  [[nodiscard]] uint64_t combined_nanos() const { return combined_nanos_; }
+  void count_combination(uint64_t nanos) { combined_nanos_ += nanos; }
   [[nodiscard]] uint64_t garbage_bytes() const { return garbage_.bytes(); }
   [[nodiscard]] uint64_t freeable_bytes() const { return garbage_.queued_bytes(); }
 
@@ -296,6 +299,7 @@ class KeyStore {
   uint64_t in_flight_bytes_ = 0;
   std::array<uint64_t, kKeyspaceCount - kFallbackDatabase> trace_bytes_{};
   uint64_t note_changes_ = 0;
+  uint64_t combined_nanos_ = 0;
   Observation observation_;
   KeyUses uses_;
   Reshaper reshaper_{*this};

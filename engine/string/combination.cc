@@ -17,8 +17,6 @@ constexpr size_t kCombinedSourcesMax = 16;
 constexpr size_t kCombinedNameBytesMax = 1024;           // of all keys together, since each op repeats them
 constexpr size_t kCombinedBytesMax = size_t{256} << 10;  // by one op
 
-thread_local uint64_t combined_nanos = 0;
-
 bool sets_first_apart(BitOperation operation) {
   return operation == BitOperation::first_only || operation == BitOperation::others_only ||
          operation == BitOperation::first_and_others;
@@ -29,7 +27,9 @@ bool keeps_only_bits_of_source(BitOperation operation) {
          operation == BitOperation::first_only;
 }
 
+// The size of the ops does not show the memory of a result, so only the first change of a transaction is combined.
 bool may_combine_everywhere(const Call& call, std::span<const Key> sources, const Key& to, size_t size) {
+  if (!call.ops.empty()) return false;
   if (size < kCombinedBytesMin || sources.size() > kCombinedSourcesMax || to.db >= kDatabaseCount) return false;
   size_t name_bytes = to.text.size();
   for (const Key& source : sources) {
@@ -104,7 +104,7 @@ Status apply_combination(KeyStore& store, const Key& key, std::string_view paylo
     if (entries[i] != nullptr && entries[i]->type() != ValueType::string)
       return {ErrorCode::corrupt, "a source of the combination is no string"};
   }
-  combined_nanos += combination->nanos();
+  store.count_combination(combination->nanos());
   if (!combination->operation) return merge_hyperloglogs(store, key, std::span(entries).first(sources));
   const BitOperation operation = *combination->operation;
   const auto bytes_of = [&](size_t index, TextScratch& scratch) {
@@ -122,8 +122,6 @@ Status apply_combination(KeyStore& store, const Key& key, std::string_view paylo
   store.overwrite(key, combination->offset, bytes);
   return {};
 }
-
-uint64_t nanos_of_combinations() { return combined_nanos; }
 
 bool combine_everywhere(Call& call, std::optional<BitOperation> operation, std::span<const Key> sources, const Key& to,
                         size_t size, Millis deadline) {

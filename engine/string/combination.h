@@ -41,8 +41,6 @@ struct Combination {
 
 // REQUIRES: the key holds a string.
 [[nodiscard]] Status apply_combination(KeyStore& store, const Key& key, std::string_view payload);
-// The sum of Combination::nanos() over all that this thread has applied.
-[[nodiscard]] uint64_t nanos_of_combinations();
 
 // Gives `to` the combination of the sources, which has `size` bytes, by kStringCombine ops. Returns false, and does
 // nothing, if the result has to travel instead. REQUIRES: the sources are strings or absent, have not expired, and are

@@ -464,7 +464,11 @@ void AppendLog::check_pass() {
     return pass_.reset();
   }
   const auto least = static_cast<uint64_t>(view_.settings.number(Setting::auto_aof_rewrite_min_size));
-  const bool has_doubled = writer_->bytes_in_files() >= std::max(least, 2 * copier_->base_bytes());
+  // A start has to repeat the combinations, so their time counts like the bytes that take as long to load.
+  constexpr uint64_t kNanosPerLoadedByte = 16;
+  const uint64_t combined = std::max(store_.combined_nanos(), combined_before_pass_) - combined_before_pass_;
+  const bool has_doubled =
+      writer_->bytes_in_files() + combined / kNanosPerLoadedByte >= std::max(least, 2 * copier_->base_bytes());
   // A node that has left the ring must not keep its former values for ever.
   const bool is_void = copier_->base_bytes() == 0 && !copier_->has_work() &&
                        writer_->bytes_in_files() > kIdleLogBytesMax && all_chains_have_logs(view_.table);
@@ -476,6 +480,7 @@ void AppendLog::check_pass() {
   begin_file();
   copier_->begin_pass();
   pass_ = Pass{writer_->file_number(), false, std::nullopt};
+  combined_before_pass_ = store_.combined_nanos();
   ++counted_.passes;
 }
 

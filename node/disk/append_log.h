@@ -209,6 +209,7 @@ class AppendLog final : private ChainLog {
   CopyPace pace_;
   uint64_t owed_bytes_ = 0;  // of records, for which nothing was copied yet
   uint64_t recorded_bytes_ = 0;
+  uint64_t combined_before_pass_ = 0;  // Store::combined_nanos() when the last pass began
   Micros copy_at_ = 0;
   Figures counted_;
 };

@@ -11,6 +11,7 @@ namespace chainring::node {
 namespace {
 
 constexpr size_t kBytesPerElement = 16;  // of ops, for the pace of the fiber
+constexpr uint64_t kReplayedNanosPerElement = 500;
 
 // Raises the hexadecimal position at the end of a text. It is called for every item, so it allocates nothing.
 void set_position(std::string& text, LogPosition position) {
@@ -126,10 +127,13 @@ bool LogReplay::on_item(const LogItem& item, LogPosition position, Millis /*time
   set_position(activity_, position);
   const Activity::Change change{activity_.c_str(), {writer_, position}};
   const Activity activity(change);
+  const uint64_t combined_before = database_.store().combined_nanos();
   if (const Status applied = apply(item, progress); !applied.ok())
     fail(item.head.slot, concat(applied.message(), ", in ", activity_));
   after_item();
-  input_.pacer.pace(cost_of() + (item.type == LogItemType::copy_begin ? 0 : item.bytes.size() / kBytesPerElement));
+  const uint64_t combined = (database_.store().combined_nanos() - combined_before) / kReplayedNanosPerElement;
+  input_.pacer.pace(cost_of() + combined +
+                    (item.type == LogItemType::copy_begin ? 0 : item.bytes.size() / kBytesPerElement));
   return true;
 }
 

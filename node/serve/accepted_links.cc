@@ -4,7 +4,6 @@
 #include <optional>
 
 #include "base/text.h"
-#include "engine/string/combination.h"
 #include "peer/path_check.h"
 
 namespace chainring::node {
@@ -162,9 +161,9 @@ bool AcceptedLinks::take_frames(ConnId conn, Peer& peer) {
     std::shared_ptr<const std::string> owner;
     const bool is_piece = frame.type == FrameType::piece;
     if (is_piece && peer.pieces.add(frame, owner) == protocol::FrameState::error) return false;
-    const uint64_t combined_before = engine::nanos_of_combinations();
+    const uint64_t combined_before = store_.combined_nanos();
     on_frame(conn, peer, frame);
-    member_bytes += (engine::nanos_of_combinations() - combined_before) / kNanosPerMemberByte;
+    member_bytes += (std::max(store_.combined_nanos(), combined_before) - combined_before) / kNanosPerMemberByte;
     if (!peer.is_router()) continue;
     peer.share.add_request(frame.size);
     peer.share.add_reply(std::max(transport_.unsent(conn), unsent) - unsent);

@@ -327,6 +327,8 @@ bool Store::has_turn(const Execution& execution, const RequestKeys& keys) {
   return false;
 }
 
+uint64_t Store::combined_nanos() const { return database_ ? database_->store().combined_nanos() : 0; }
+
 [[gnu::always_inline]] inline void Store::run(const Execution& execution, RequestKeys& keys) {
   const std::array here = {protocol::SlotRange{execution.slot, execution.slot}};
   engine::ExecContext context = context_for(execution);

@@ -131,6 +131,7 @@ class Store final : private ChainObserver {
 
   [[nodiscard]] engine::Database* database() { return database_.get(); }  // nullptr before the first table
   [[nodiscard]] const engine::Database* database() const { return database_.get(); }
+  [[nodiscard]] uint64_t combined_nanos() const;  // see engine::KeyStore; it begins at 0 with each database
   [[nodiscard]] const KeyRules& rules() const { return rules_; }
   [[nodiscard]] Chains& chains() { return chains_; }
   [[nodiscard]] const Chains& chains() const { return chains_; }

@@ -75,6 +75,13 @@ TEST_CASE("combine_everywhere: the ops count as long as their work", "[combined-
   CHECK(is_long(combining_ops(head, "bitop and k k k k")));
 }
 
+TEST_CASE("combine_everywhere: later results of a script count with their bytes", "[combined-everywhere]") {
+  Session head;
+  add_bitmaps(head, 5000);
+  const size_t bytes = combining_ops(head, "eval for\ti=1,3\tdo\tredis.call('bitop','not','to','long')end 0").size();
+  CHECK(bytes / 5000 == 2);
+}
+
 TEST_CASE("combine_everywhere: the previous release gets the result", "[new-behaviour-waits]") {
   const ClusterVersion version(Release(), kGrowthVersion - 1);
   Session head;

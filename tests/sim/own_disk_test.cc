@@ -159,6 +159,44 @@ class OwnDiskScene : public StopScene {
 
 using Exit = OwnDiskScene::Exit;
 
+// A combination that a copy misses or applies twice leaves other bytes in the sum.
+TEST_CASE("Own disk: all copies have the strings that the members combine", "[combined-everywhere]") {
+  OwnDiskScene scene;
+  std::string part(600'000, '\0'), sum = part;
+  const auto combine_until = [&](const std::function<bool()>& done) {
+    scene.wait([&] {
+      const size_t at = scene.world().random().below(part.size());
+      part[at] = static_cast<char>(scene.world().random().next());
+      std::ranges::transform(sum, part, sum.begin(), [](char a, char b) { return static_cast<char>(a ^ b); });
+      const std::vector<Command> commands = {{"SETRANGE", "{c}part", concat(at), part.substr(at, 1)},
+                                             {"BITOP", "XOR", "{c}sum", "{c}sum", "{c}part"},
+                                             {"COPY", "{c}sum", "{c}copy", "REPLACE"}};
+      REQUIRE(scene.ask(0, commands).value().integer == 1);
+      return done();
+    });
+  };
+  const auto expect_sums = [&] {
+    scene.expect_equal_copies();
+    for (const char* const key : {"{c}sum", "{c}copy"}) CHECK((scene.say({"GET", key}) == sum));
+  };
+  REQUIRE(scene.say({"SET", "{c}part", part}) == "OK");
+  for (const bool loses_disk : {false, true}) {
+    const HostId head = scene.member("{c}", 0);
+    combine_until([&, until = scene.world().now() + kMicrosPerSecond] { return scene.world().now() >= until; });
+    scene.world().kill(head);
+    if (loses_disk) scene.hosts().disk_of(head).wipe();
+    combine_until([&] { return scene.chain("{c}").size() == 2; });
+    scene.world().start(head);
+    combine_until([&] { return scene.has_copies(3); });
+    CHECK((scene.slots_copied(head) > 0) == loses_disk);
+    expect_sums();
+  }
+  scene.run_for(14 * kMicrosPerSecond);
+  scene.crash_nodes(Exit::power_cut);
+  scene.start_all();
+  expect_sums();
+}
+
 TEST_CASE("Own disk: nodes that restart in turn under writes copy nothing", "[own-disk-first][logged-positions]") {
   const Exit how = GENERATE(Exit::graceful, Exit::kill);
   CAPTURE(how);

@@ -57,6 +57,32 @@ TEST_CASE("AppendLog: stays bounded while keys are overwritten, and always has a
   CHECK(digests_after_power_cut(disk) == rig.digests());
 }
 
+TEST_CASE("AppendLog: combinations count by their work, in a load and for a pass", "[combined-everywhere]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.serve();
+  const std::string key = LogRig::key(0);
+  rig.write({"SETBIT", key, "8000000", "1"});
+  const auto time_to_load = [&] {
+    rig.pass(3 * kSecond);
+    testing::SimDisk copy;
+    copy.restore(disk.files());
+    LogRig next(copy, 2);
+    next.survey();
+    const Micros began = next.view.now.mono;
+    next.load();
+    CHECK(next.digests() == rig.digests());
+    return next.view.now.mono - began;
+  };
+  const Micros without = time_to_load();
+  for (int i = 0; i < 201; ++i) rig.write({"BITOP", "NOT", key, key});
+  CHECK(time_to_load() > without + kSecond / 5);
+  rig.set(Setting::auto_aof_rewrite_min_size, "4000000");
+  REQUIRE(rig.log.figures().bytes < 4'000'000);
+  rig.pass(20 * kSecond);
+  CHECK(rig.log.figures().passes == 1);
+}
+
 TEST_CASE("AppendLog: has compressed values with their dictionaries, and tells whether its data fits",
           "[copied-as-stored][loads-compressed]") {
   testing::SimDisk disk;

@@ -115,11 +115,12 @@ class LogRig final : private AnswerSink {
   }
   // Executes a write of the router, as the head.
   void write(const std::vector<std::string_view>& args) {
-    const Slot slot = protocol::slot_of(args.at(1));
+    const Slot slot = protocol::slot_of(args.at(args[0] == "BITOP" ? 2 : 1));
     engine::ExecContext context;
     context.now = view.key_time();
     context.random = &random;
     context.slot = slot;
+    context.members_may_compute = true;
     std::string reply;
     protocol::ReplyWriter writer(reply, protocol::RespVersion::resp2);
     engine::Ops ops;
