@@ -1,4 +1,4 @@
-"""Prints the tests and the mutations of a guarantee or rule of the manual.
+"""Prints the tests and the mutations of a guarantee or rule, which a page or a header defines.
 
 A test names its rules in tags: TEST_CASE("...", "[writes-stay][reply-waits]"). A program that is one test has them on
 lines of their own in its first comment or docstring. Names in other comments only cite a rule.
@@ -18,17 +18,24 @@ import run
 PAGES = ["docs/guarantees.md", "docs/architecture.md", *sorted(glob.glob("docs/design/*.md", root_dir=run.ROOT))]
 TAG = re.compile(r"\[([a-z]+(?:-[a-z]+)+)\]")
 DEFINITION = re.compile(rf"^- \*\*{TAG.pattern}\*\* (.+(?:\n  +.+)*)", re.MULTILINE)
+HEADERS = sorted(path for folder in os.listdir(run.ROOT) if folder != "build"
+                 for path in glob.glob(f"{folder}/**/*.h", root_dir=run.ROOT, recursive=True))
+# It ends with its paragraph, or at the next definition.
+HEADER_DEFINITION = re.compile(rf"^ *// \*\*{TAG.pattern}\*\* (.+(?:\n *// (?!\*\*\[).+)*)", re.MULTILINE)
 FIRST_COMMENT = re.compile(r'(?:(?://|#[ !]).*\n|#\n)*(?s:""".*?""")?')
 TEST_CASE = re.compile(r'TEST_CASE(?:\(|_METHOD\(\w+,)\s*((?:"(?:[^"\\]|\\.)*"\s*)+)(?:,\s*"([^"]*)")?')
 
 
 def rules():
-    """{name: (page, what it says)}, in the order of the pages."""
+    """{name: (page or header, what it says)}, in the order of the files."""
     found = {}
     for page in PAGES:
         for rule, words in DEFINITION.findall(run.read(os.path.join(run.ROOT, page))):
             words = re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", " ".join(words.split()))
             found[rule] = page, words
+    for header in HEADERS:
+        for rule, words in HEADER_DEFINITION.findall(run.read(os.path.join(run.ROOT, header))):
+            found[rule] = header, re.sub(r"\n *//", "", words)
     return found
 
 
@@ -57,7 +64,7 @@ def tagged_tests(root=run.ROOT):
 
 
 def describe(rule):
-    """REQUIRES: a page defines the rule."""
+    """REQUIRES: the rule is defined."""
     page, words = rules()[rule]
     tests = [test for tag, test in tagged_tests() if tag == rule]
     mutations = [mutation.name for mutation in run.load_all() if rule in mutation.breaks.split()]

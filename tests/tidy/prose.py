@@ -13,7 +13,7 @@ NO_FILE_OF_OURS = re.compile(r"build\b|x\.\w+$|shop\.py$|Node\.js$")  # outputs,
 BARE_NAME = re.compile(r"`([A-Za-z_][\w:/]*)(?:\(\))?`")
 
 RULE = r"[a-z]{2,}(?:-[a-z]+)+"
-DEFINITION = re.compile(rf"(?m)^- \*\*\[({RULE})\]\*\*")
+DEFINITION = re.compile(rf"(?m)^(?:-| *//) \*\*\[({RULE})\]\*\*")
 LAST_ARGUMENT = rf"(?<=[A-Z] )\[{RULE}\]`"  # in the syntax of a command
 CITATION = re.compile(rf"(?!{LAST_ARGUMENT})\[{RULE}(?:,[\s/#]+{RULE})*\](?!\()")
 RULE_NUMBER = re.compile(r"\b[GRT][1-9]\d?\b")
@@ -91,15 +91,15 @@ def readme_names(tree):
 
 
 def named_rules(tree):
-    """A rule of the protocol is defined once, by a list item of a page, and cited by that name."""
+    """A rule of the protocol is defined once, by a list item of a page or in a header, and cited by that name."""
     defined = set()
-    for path in tree.select(".md"):
+    for path in (*tree.select(".md"), *tree.select(".h")):
         for match in DEFINITION.finditer(tree.files[path]):
             if match.group(1) in defined:
                 yield path, line_of(tree.files[path], match.start()), f"defines [{match.group(1)}] again"
             defined.add(match.group(1))
     for path, line, citation in mentions(tree, CITATION):
         for name in set(re.findall(RULE, citation)) - defined:
-            yield path, line, f"cites [{name}], which no page defines"
+            yield path, line, f"cites [{name}], which no page or header defines"
     for path, line, number in mentions(tree, RULE_NUMBER):
         yield path, line, f"cites a rule as {number}; rules have names"

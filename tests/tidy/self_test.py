@@ -342,6 +342,8 @@ class Prose(unittest.TestCase):
     def test_rules(self):
         self.expect("named-rules", "node/a.cc", good=("// [run-once], [a-z]", "a[end-begin] = R10;"),
                     bad=("// [run-twice]", "// [run-once,\n// run-twice]", "// (R10)"))
+        self.expect("named-rules", "node/z.h", good=("// **[own-rule]** It holds.\n// See [own-rule].",),
+                    bad=("  // **[run-once]** Again.",))
         self.expect("named-rules", "docs/z.md", good=("[redis-py](a.md)", "`RING TABLE [cluster-id]`"),
                     bad=("T14", "`[run-twice]`", "- **[run-once]** Again."))
 
