@@ -1,8 +1,11 @@
 // The signals that a parent process receives. They are blocked and read in wait(), so they
 // interrupt no other code.
 //
-// Ctrl-C (SIGINT), SIGTERM and io::kStopSignal each ask for a graceful shutdown. Only a second Ctrl-C cuts that of `up`
-// short, because terminals, service managers and `timeout` repeat the other signals on their own [one-shutdown].
+// **[one-shutdown]** Ctrl-C (SIGINT), SIGTERM, io::kStopSignal and the death of the parent start exactly one graceful
+// shutdown. Only a second Ctrl-C cuts that of `up` short, because terminals, service managers and `timeout` repeat the
+// other signals on their own. A parent stops its children with io::kStopSignal (SIGUSR2), and the kernel sends them the
+// same signal when the parent dies. It never counts as a second signal, so it interrupts no save. The children inherit
+// a lock on the file .children.lock, and a new parent waits for it because they may still be saving.
 //
 // Thread-safety: none. A program has at most one Signals, on its only thread.
 #pragma once

@@ -4,6 +4,10 @@
 // Comparing it with the present version would not be enough, because that version goes on rising. A node that this
 // leader has not heard yet can only have maps from before the leadership.
 //
+// A newer revision of the users is refused too. The refused node marks its file, so the refusal lasts until a recovery,
+// whichever version the coordinators reach. The map of a later generation is not marked, because its own coordinators
+// may still return.
+//
 // Volatile and pure. Thread-safety: none; one owner. Limits: kNamesMax names.
 #pragma once
 

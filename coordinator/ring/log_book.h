@@ -1,5 +1,9 @@
-// What the running nodes report about their append-only logs, and which of that has to be committed [log-behind,
-// log-lengths].
+// What the running nodes report about their append-only logs, and which of that has to be committed [log-behind].
+//
+// **[log-lengths]** Every kLengthsEvery, the leader commits how many bytes of each log are synced. A log that comes
+// back shorter than the note before the last one is outdated or damaged, and does not count. The last note is not
+// demanded, because some drives forget what they have just reported as synced. A log that ends between the two notes is
+// used only if no other log counts, and the status then warns of it.
 //
 // Volatile: a new leader hears the reports again. Pure: time is an argument. Thread-safety: none; one owner. The ring
 // is not owned and outlives it.

@@ -1,5 +1,14 @@
-// Decides which slots are lost, and restart empty without an operator [one-loss-rule, loss-patience]. It does not ask
-// why the nodes of a slot have ended, but only what may still bring the slot back (docs/design/persistence.md).
+// Decides which slots are lost, and restart empty without an operator [one-loss-rule]. It does not ask why the nodes of
+// a slot have ended, but only what may still bring the slot back (docs/design/persistence.md).
+//
+// A saved file is *missing* if the coordinators have recorded its save as complete, if a later file of the same save
+// exists, or if a final save that was found has vanished. Otherwise the save was cut short, and the file never existed.
+//
+// **[loss-patience]** With `on-loss empty`, the leader stops waiting for a node for which unavailable slots have waited
+// for repair-after-ms in total, and at least for a lease. The node is then gone, so the copies of the other members may
+// count. Time passes only while the node has no lease, and another node of the ring keeps its own. So a slow load costs
+// no data, and neither do coordinators that start first or are cut off from all nodes. The same limit ends the wait for
+// all nodes after a shutdown without saving.
 //
 // Volatile: a new leader waits for absent nodes from the beginning. Pure: time is an argument. Thread-safety: none; one
 // owner. What the constructor takes is not owned and outlives it. Limits: one timer for each member.

@@ -1,6 +1,13 @@
 // Decides from which copies sealed slots come back (docs/design/persistence.md). Members that never ended come first,
 // and then complete copies on disk. When some slots have neither, it chooses append-only logs, and a cut through them.
 //
+// The leader waits up to kAwaitedFor for further nodes that have saved a slot, because a node that comes later with RDB
+// files has to copy it.
+//
+// **[stalled-disk]** A start goes on without a node whose disk has not answered for 5 s, if other copies count for all
+// slots. Otherwise it waits, and the status names the disk. After a minute, the node withdraws its copies. RING
+// SHUTDOWN goes on without such a disk too, if its log is behind and other members have saved its slots.
+//
 // Volatile: a new leader hears the nodes' reports again, and comes to the same choice. Pure: time is an argument.
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once

@@ -1,5 +1,8 @@
 // What the coordinators note of data that is kept over a stop (docs/design/persistence.md).
 //
+// **[held-epoch]** The epoch that is intended after a sealed one only holds the chain stopped. It is never activated,
+// because members that have made their promise for it may have exited since. The slots resume through a new intention.
+//
 // Replicated, pure and deterministic. Thread-safety: a plain value.
 #pragma once
 

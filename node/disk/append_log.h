@@ -1,6 +1,16 @@
 // The append-only log of this process (docs/design/persistence.md). It decides when the log is written, synced,
 // rewritten and given up, whether commits wait for it, and in which state the coordinators are to note it.
 //
+// **[always-agreed]** A node reports a complete log when it holds all new records, and has synced the earlier ones. It
+// goes on holding until the map shows a later state. So each member keeps its own promise, whatever the others know.
+// CONFIG SET answers when each chain has a complete log, and none that merely counts.
+//
+// **[slow-disk-leaves]** A complete log is behind when a sync has taken one lease. Its member lets the records go when
+// the map shows that. It holds records again only after two seconds without such a sync, so a slow disk costs one
+// pause.
+//
+// While a log stands for sealed slots, the node neither rewrites nor removes it, even if appendonly is switched off.
+//
 // Thread-safety: none; one owner. The arguments of the constructor outlive it. Memory: what waits for the disk, which
 // is kWaitingBytesMax and one record at most.
 #pragma once

@@ -1,5 +1,14 @@
-// How much room a node has on its disk, and how much it needs [disk-budget]. The log, the saves and the old copies all
-// ask here. The workers of a node share a disk, so each of them counts on an equal part of the free space.
+// How much room a node has on its disk, and how much it needs. The log, the saves and the old copies all ask here.
+//
+// **[disk-budget]** One budget covers the log, its passes, saves and old copies. The workers of a node share a disk, so
+// each of them counts on an equal part of the free space. A node leaves a reserve free for a coordinator on the same
+// disk. Only the save of a node that has to exit may use it. A pass begins early when less than twice its need is free.
+// The status and a metric warn while the disk is too small for the worst case, which is a crash at the end of a pass: a
+// log that has doubled, the pass, and the log of the next process.
+//
+// **[log-fits]** A node with a log warns while its disk has no room for four times maxmemory. It counts on its
+// memory-share of the free space, because nodes that share a machine usually share a disk. A small disk does not
+// prevent the bootstrap, because `maxmemory auto` may be far more than the data.
 //
 // Thread-safety: none; one owner. The arguments of the constructor outlive it. Units: bytes.
 #pragma once

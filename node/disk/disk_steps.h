@@ -1,5 +1,14 @@
 // Decides what a node does next with the copies in its directory (docs/design/persistence.md). DiskCopies does it.
 //
+// **[reload-stops-early]** A load for catching up [own-disk-first] leaves out the last 100 ms of a log that was not
+// closed. After a crash of all nodes, it also stops 100 ms before the chosen log ends. A head that dies under load has
+// records that nobody else got, and a copy with one of them would have to be replaced. The node fetches the committed
+// ones again.
+//
+// The node copies a slot instead of loading it if the slot does not fit into maxmemory [whole-copy-fits], if the
+// placement rules have changed, or if the disk does not answer for 5 s. It also does so if the last process died while
+// it was loading the slot or catching up. So a record that crashes a node does so only once.
+//
 // Thread-safety: plain values and pure functions.
 #pragma once
 

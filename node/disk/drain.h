@@ -3,6 +3,9 @@
 // helps with either, it makes its final save [final-save]. With stop-within, each of these waits ends in time for the
 // save [stop-in-time].
 //
+// The final save begins when the node has had no lease for 2 s, or for the length of a lease if that is longer. It also
+// begins when the node has waited 10 s for the leader to seal its slots or to record its save.
+//
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 

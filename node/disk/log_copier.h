@@ -1,4 +1,6 @@
-// Keeps track of which slots the append-only log has, and copies slots into it while they are served [log-passes].
+// Keeps track of which slots the append-only log has, and copies slots into it while they are served [log-passes]. A
+// pass copies at least one byte for each byte of records, so it ends under any load. A node that was asked to stop
+// begins no pass, so its log keeps the slots that it hands over.
 //
 // The *first copy* of a slot makes it logged: from its end on, the slot's records are written. A pass copies all logged
 // slots once more. A record that comes during such a copy is written twice, as itself and as a part of the copy.

@@ -1,5 +1,10 @@
 // What decisions need to know about a log that was surveyed (node/disk/log_survey.h).
 //
+// **[logged-positions]** A log states the epoch in which each record was made, and the position of each copy. So a slot
+// that is loaded from it has its true position, wherever the loading stops. A slot has no position if it comes from RDB
+// files or a log of format 1, or if the loader has dropped keys. Such a slot can only start a chain. It then takes the
+// sealed epoch for its position, which the node logs only after the activation.
+//
 // Thread-safety: a plain value.
 #pragma once
 

@@ -1,4 +1,13 @@
-// Loads slots from an append-only log into a node's store [log-loading].
+// Loads slots from an append-only log into a node's store.
+//
+// **[log-loading]** A node reads a log twice. The survey finds the complete copies of each slot. The second reading
+// applies the last copy before the cut, and the later records that were made before the cut. A broken entry ends the
+// log. If later entries prove that it had been synced, the log is damaged. It then counts only for the slots that have
+// a settled copy after the damage, because a younger copy may have writes from after the cut.
+//
+// Loading evicts nothing, and sends no event, message or invalidation. It drops keys that the present placement rules
+// put into another slot, unless they are still moving, and logs how many. Only a log that does not count can have such
+// keys [rules-after-logs]. The time of keys goes on from no earlier than the end of the log.
 //
 // Thread-safety: none; it lives within the work of a DiskFiber, and may throw engine::GivenUp. Its destructor removes
 // the slots that it has not finished. The arguments of the constructor outlive it.

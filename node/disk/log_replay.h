@@ -1,5 +1,9 @@
 // The second reading of an append-only log, which applies slots from it to a database [log-loading].
 //
+// **[log-stop-at]** If a record cannot be applied, its slot is taken from the next log. If a record crashes the node,
+// the node's last log line names the place. With that place in appendonly-stop-at, the node loads that slot up to the
+// record, and all other slots in full.
+//
 // Thread-safety: none; whatever the input throws passes through. The database and the survey outlive it.
 #pragma once
 

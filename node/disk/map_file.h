@@ -6,6 +6,10 @@
 // The file also has what all processes share [shared-recovered]. A node without slots on its disk keeps a file only if
 // the cluster has users, and that file has no map [users-missed].
 //
+// The node writes the file at once for a save, its first key, new placement rules or a revocation, and otherwise at
+// most once in kWriteEvery. Only its exit and a move of keys wait for that. The file is removed when appendonly is off
+// and the node's copies are gone, unless the cluster has users.
+//
 // Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
 

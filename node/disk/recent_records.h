@@ -1,5 +1,9 @@
-// Reads the last seconds of this node's logs back into its backlog when another node may have crashed. The log of that
-// node lacks the records that had not reached its disk, although they were acknowledged [recent-records].
+// Reads the last seconds of this node's logs back into its backlog when another node may have crashed.
+//
+// **[recent-records]** The log of a crashed node lacks its last writes, although they were acknowledged. So after a
+// failover, the remaining members read the records of the last lease and four more seconds back from their own logs.
+// The node that starts a chain does the same with the log that it has loaded. Writes pay nothing for this while all
+// nodes run.
 //
 // Thread-safety: none; one owner. The arguments of the constructor outlive it. Memory: half of the backlog's limit.
 #pragma once

@@ -1,6 +1,13 @@
 // Makes a complete copy of the node's slots on its disk, when a cluster map seals them, or in its final save when no
-// leader does (docs/design/persistence.md). If the append-only log has the slots, it only syncs that log. Otherwise it
-// writes RDB files, on a fiber and a few milliseconds in a turn.
+// leader does (docs/design/persistence.md). If the append-only log has the slots, it only syncs that log. It writes RDB
+// files if the log lacks a slot or fails, or if one of its files was removed or shortened. It writes them on a fiber,
+// and for a few milliseconds in a turn, so the node keeps renewing its lease.
+//
+// **[saved-is-synced]** A member reports `saved` only when its files and their directory entries are synced, so that
+// they survive a power cut. It exits when the map shows that the coordinators have recorded the save.
+//
+// A final save includes complete copies that the node has made for an intended chain, because the leader may have
+// activated that chain without the node hearing of it. It skips slots that are already saved under a seal.
 //
 // Thread-safety: none; one owner. The arguments of the constructor outlive it. Memory: some times
 // FileWriter::kBacklogBytesMax.

@@ -1,5 +1,15 @@
 // The latest times for the steps of a node's graceful shutdown under stop-within [stop-in-time].
 //
+// A save is expected to take 1 s, plus the time for the uncompressed data at kSavedBytesPerSecond. A node that only has
+// to sync its log expects 1 s. The pace is a constant, because a node normally saves only once, and an idle disk says
+// little about the moment when all nodes save. The node repeats the estimate in every iteration, so slots that it has
+// handed over leave more time for the others.
+//
+// The *spare time* runs from SIGTERM to save_by. It is at least a tenth of stop-within, because in most stops the node
+// only needs a moment to leave its chains. leave_by is at most a quarter of the way through it. seal_by is 2 s before
+// its end, or a quarter of it if that is less. exit_by is after nine tenths of stop-within. A node with nothing to save
+// hands slots over until then.
+//
 // Thread-safety: plain values and pure functions.
 #pragma once
 

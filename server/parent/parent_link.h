@@ -1,6 +1,10 @@
 // A worker's link to its parent. The worker gets its name and its listening sockets from the parent, and reports
-// whether it serves. What a client changes by CONFIG SET at one worker reaches all others through the parent, which
-// puts concurrent changes into one order [workers-agree].
+// whether it serves.
+//
+// **[workers-agree]** What a client changes by CONFIG SET at one worker reaches all others through the parent, which
+// puts concurrent changes into one order. A worker ignores a forwarded value while its own change of that setting is
+// unacknowledged, because its own comes later in that order. A restarted worker gets all changes so far, so it also has
+// a rotated password.
 //
 // A child of `chainring host` has such a link too, on which it only reports.
 //

@@ -1,5 +1,7 @@
-// What INFO says about all processes behind one port [workers-count-together]. These are the workers of a router, or
-// else this process alone.
+// What INFO says about all processes behind one port. These are the workers of a router, or else this process alone.
+//
+// **[workers-count-together]** All workers of a router give the same run id, and no counter is lower than in an earlier
+// answer of any worker, except after CONFIG RESETSTAT. They post their counts in memory that the parent keeps.
 //
 // A worker posts its figures regularly, and also before it adds up all posts. So no sum has anything that a later sum
 // at another worker lacks. A restarted worker continues from the last post of its former process.

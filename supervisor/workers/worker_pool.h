@@ -1,5 +1,7 @@
-// The worker processes of one node or router, as their parent sees them. The parent keeps each worker's listening
-// sockets, so connections wait for a worker that is being restarted instead of being refused [workers-keep-sockets].
+// The worker processes of one node or router, as their parent sees them.
+//
+// **[workers-keep-sockets]** The exit of a worker resets no connection that is waiting to be accepted. The parent keeps
+// each worker's listening sockets open, and the next process of that worker inherits them.
 //
 // Thread-safety: none; used only on the thread that created it. Workers shut down gracefully when that thread exits.
 #pragma once
