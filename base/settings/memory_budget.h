@@ -1,5 +1,8 @@
 // Divides the memory that a process may use among its data, its buffers and its allocator [auto-fits].
 //
+// Huge pages that are partly used take about 16 MiB. A process whose part for free pages is smaller than that at its
+// start uses no huge pages. With `auto`, that is a node below 368 MiB, or a router below 152 MiB.
+//
 // Thread-safety: plain values and pure functions. Units: bytes.
 #pragma once
 

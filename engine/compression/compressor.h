@@ -1,8 +1,16 @@
 // Compresses values of a full cache, so that it holds more of them: a dictionary learns what they have in common.
 //
-// It learns by itself: first a small dictionary, then a large one, and again after very many texts, since what is
-// stored changes [dictionary-pays]. It seldom tries texts of a size at which compression does not pay
-// [back-off-by-size].
+// Each value is compressed by itself with zstd. A string of more than 64 KiB consists of independent pieces, so
+// GETRANGE and GETBIT decompress only what they read. Strings above 1 MiB stay plain, because compressing one would
+// delay other requests for too long.
+//
+// **[dictionary-pays]** It first learns a dictionary of 16 KiB, and then one of 1/128 of maxmemory, up to 1 MiB. It
+// learns again after at most 131,072 values, since what is stored changes. A new dictionary is used only if it does
+// clearly better on values that it has not seen. A retired one counts as used memory until its last value is freed.
+//
+// **[back-off-by-size]** Values that do not shrink do not stop the compression of others. Failed tries are counted for
+// each power of two of the size, and a saved byte pays for 32 bytes that were tried in vain. After 64 unpaid tries,
+// only about one in 256 values of that size is tried. New values and stored values are counted separately.
 //
 // Deterministic. Thread-safety: none.
 #pragma once

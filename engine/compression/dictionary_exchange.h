@@ -2,6 +2,12 @@
 // [copied-as-stored]. The sender transmits a dictionary before the first value that needs it. The receiver holds the
 // latest dictionaries of each sender, also while it has no value of theirs.
 //
+// A tail sends its dictionaries again when the link was broken, and when a new cluster map has given the learner more
+// slots. A log repeats them in each file, because older files are removed. A sender uses at most kCountMax dictionaries
+// at a time, and sends the values of any others plain. Equal dictionaries are stored once. A node may get slots from
+// many others, so it limits the memory for their dictionaries, and compresses the values of further ones again with its
+// own.
+//
 // Thread-safety: none.
 #pragma once
 

@@ -1,5 +1,8 @@
 // Draws a sample in which every key is about equally likely, however unevenly the keys are spread over the slots.
 //
+// **[spread-sample]** A sample consists of runs of about 16 keys from all over a table. One long run would make its
+// region lose a tenth of its keys, even if an earlier sample had just taken the cold ones there.
+//
 // Thread-safety: none. Lifetime of the entries: until the store changes.
 #pragma once
 

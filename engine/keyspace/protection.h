@@ -4,6 +4,12 @@
 // groups of similar keys that take the most memory lose it, until the rest fits into the share. The groups are
 // estimated from a sample, so writes do not pay for them.
 //
+// Keys are *similar* if they have the same database and type, if their uncompressed sizes round up to the same power of
+// two, and if their names begin alike. Names are compared in their first eight words, without ids. A key belongs to the
+// longest beginning that at least 1/256 of the keys share. So user:17:busy is not in the group of user:17, and
+// page:about-us is in the group of all page: keys. Keys whose names have nothing in common are grouped without their
+// names. A group that the sample misses is rare, and stays protected.
+//
 // Deterministic. Thread-safety: none. Lifetime: the store must outlive it.
 #pragma once
 

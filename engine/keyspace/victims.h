@@ -1,5 +1,10 @@
 // Finds the keys that eviction removes [cold-first].
 //
+// The coldest tenth of a sample, measured in bytes, becomes the victims. The sample grows with the debt, so it includes
+// large values even when they are few. A small sample whose keys are far smaller than the average has missed these
+// values, so a larger one is drawn. The random policies give each key a random coldness, and volatile-ttl ranks keys by
+// their remaining TTL.
+//
 // Thread-safety: none.
 #pragma once
 

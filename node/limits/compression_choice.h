@@ -1,4 +1,13 @@
-// Decides which values a member compresses as they arrive [compress-first, loads-compressed].
+// Decides which values a member compresses as they arrive [compress-first].
+//
+// **[loads-compressed]** A node that loads files compresses plain values only if the data would not fit otherwise. It
+// then does so from the first value on, because compressing later would leave sparse pages. A save tells the size of
+// the data by its length, and a log states it. A learner compresses plain values when it is nearly full. A compressed
+// cache compresses all keys that move to another slot.
+//
+// **[compressed-repairs]** A compressed cache can be repaired and restarted after a switch to `noeviction`. A learner
+// that holds compressed values then compresses all that arrives. The slots that its node had before may exceed
+// maxmemory by the dictionaries and by 1/32. Writes are refused while the member is that full.
 //
 // Pure. Thread-safety: plain values. Units: bytes.
 #pragma once

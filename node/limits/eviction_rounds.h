@@ -6,6 +6,10 @@
 // A statement may be lost with its link. So after a change it is repeated quickly until heads have forgotten the old
 // one.
 //
+// Heads whose victims are equally cold get shares in proportion to the bytes that they offer. A head whose victims are
+// half as cold gets a sixteenth of such a share, and no head evicts a key that is hotter still. A round evicts at most
+// 1/32 of the memory. A head that does not answer for kAnswerTimeout is left out until it answers again.
+//
 // Pure. Thread-safety: none; one owner.
 #pragma once
 

@@ -1,11 +1,15 @@
-// Makes a node's resident memory follow its data [resident-follows].
+// Makes a node's resident memory follow its data.
+//
+// **[resident-follows]** A node moves entries out of sparsely used pages in the background. It returns free pages to
+// the operating system within five seconds.
 //
 // When memory in sparse pages has grown by a sixteenth of the data, a pass over all slots moves entries out of these
 // pages, in short steps. A pass cannot free everything, such as the gaps between the elements of large values. If much
 // is left, the pass is repeated after a second, and then after pauses that double up to ten minutes.
 //
-// Slots that move away leave gaps in all pages, and the next slots would undo the work of a pass. So these gaps wait
-// for the end of the move [one-pass-per-move]. They were data before, so resident memory does not grow by that.
+// **[one-pass-per-move]** Slots that move away leave gaps in all pages, and the next slots would undo the work of a
+// pass. So these gaps wait for the end of the move. They were data before, so resident memory does not grow by that. A
+// pass starts earlier if resident memory grows, or if the move stops for a minute.
 //
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. Units: bytes.
 #pragma once

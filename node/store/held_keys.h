@@ -1,5 +1,8 @@
-// The keys that expiry, eviction, compression and defragmentation leave alone. These are the keys that an ordinary
-// write would have to wait for [upkeep-by-key].
+// The keys that an ordinary write would have to wait for.
+//
+// **[upkeep-by-key]** Expiry, eviction, compression and defragmentation leave these keys alone, and go on in the rest
+// of the slot. Keys expire in order, so a locked key that is due delays the removal of later ones. All four wait for a
+// suspended command. Expiry also runs between two such commands.
 //
 // Thread-safety: that of the locks. Lifetime: the result is valid until the locks change.
 #pragma once

@@ -2,9 +2,17 @@
 //
 // Under `noeviction` writes are refused near the limit. Under an evicting policy the member has a level, which
 // compression and evictions keep at its target (node/store/eviction.h), and requests wait while it is too high.
-// The keys that evict-only keeps have the limits of `noeviction` as well [kept-fits].
 // A standby evicts nothing. It compresses as its policy says, and refuses writes when that is not enough
 // [standby-state].
+//
+// **[kept-fits]** The keys that evict-only keeps have the two limits of `noeviction`. First the member accepts no more
+// copies. When kept keys take 31/32 of maxmemory, writes that could add to them are refused, and so are the writes of
+// scripts. Other writes go on while something can be evicted. Kept keys count with their uncompressed size, so they
+// also fit into a member that compresses worse.
+//
+// The target lies below maxmemory by 1/64 of the memory that the kept keys leave, and by at least 1/512 of maxmemory.
+// Uncommitted writes, replies that wait for a commit, and the chunks of a long value in flight are not in the level,
+// because they are freed without any eviction.
 //
 // Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. Units: bytes.
 #pragma once

@@ -2,6 +2,19 @@
 // [read-hints]. So each member knows how its keys are used, for eviction, for OBJECT IDLETIME and for the time after a
 // failover. See docs/design/eviction.md.
 //
+// Under the LRU and LFU policies, the head also hears of further reads in the same second, up to 1,024 in each report.
+// Reports leave every 5 ms under these policies, and every 100 ms otherwise. So the crash of a member loses its reads
+// of that last interval. A write command that changes only a deadline, or nothing, counts as a read. Before cluster
+// version 36, hints go only to the head, and nobody asks for them.
+//
+// **[idle-time]** Before a member answers OBJECT IDLETIME or OBJECT FREQ, also in a script or a transaction, it asks
+// the others for their hints. The slot waits for the answers, but at most 100 ms. The others then send each hint at
+// once for a second, so further such commands do not wait.
+//
+// **[unheard-is-used]** A member that joins a chain marks all keys of the slot as used, because it has missed their
+// reads. That happens after a restart, a copy or an absence. It does the same if another member could not reach it, and
+// has dropped hints. So an idle time may be too short, but a key in use does not look idle.
+//
 // Pure: messages come in and go out. Thread-safety: none; one owner. What the constructor takes is not owned and
 // outlives it. Limits: kWaitingBytesMax of hints for each member that cannot be reached.
 #pragma once
