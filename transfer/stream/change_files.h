@@ -1,7 +1,10 @@
 // Writes the folder of `chainring export --follow` (transfer/input/followed_folder.h).
 //
-// An incremental file begins with the time of its base. The annotation "#CUT:<id> <cut> <token bound>" follows that,
-// and each segment. So the file itself says where the stream goes on [files-resume].
+// **[files-resume]** An incremental file begins with the time of its base. The annotation
+// "#CUT:<id> <cut> <token bound>" follows that, and each segment. After a restart, the export cuts the file behind the
+// last such line, and continues there. It acknowledges a cut only when its changes are synced.
+//
+// **[loss-kept]** The last period of each history is never deleted.
 //
 // Thread-safety: none; the calls block. The object locks the folder. After an error, no further call is allowed.
 #pragma once
