@@ -1,5 +1,9 @@
 // How an import treats the keys that are Raft locks in the cluster.
 //
+// **[import-locks-last]** Raft locks expire by their own time, which is not held. So while it replays commands, the
+// import stores each lock key as an ordinary key under another name. At the end it turns those that still exist into
+// locks. This also serves commands that name both a lock and an ordinary key.
+//
 // Thread-safety: none. Pure.
 #pragma once
 

@@ -1,4 +1,8 @@
-// The keys that an import restores, if it shall leave the rest of the cluster alone [import-selects].
+// The keys that an import restores, if it shall leave the rest of the cluster alone.
+//
+// **[import-selects]** With --db or --match, the import writes only the selected keys and its note of progress. It
+// restores no rule, setting, function or script, because the other applications use these too. It restores no Raft
+// lock, because no flush removes one, and its owner has moved on since the backup.
 //
 // Thread-safety: a plain value.
 #pragma once

@@ -1,5 +1,5 @@
 // The append-only logs in the directories of stopped nodes, as a source of an import [import-newest-copy]. Their slots
-// are loaded as a node would load them, and written to temporary slot files.
+// are loaded as a node would load them [log-loading], and written to temporary slot files.
 //
 // Thread-safety: none; the calls block. Memory: the keys of about kImportLogBytesAtOnce of one log.
 #pragma once

@@ -1,5 +1,8 @@
-// The transactions over several slots that were under way when nodes wrote their files [import-finishes]. A slot that
-// has voted holds its change only as an intent record. The import carries that out if another slot has the decision.
+// The transactions over several slots that were under way when nodes wrote their files. A slot that has voted holds its
+// change only as an intent record.
+//
+// **[import-finishes]** If one slot has the decision of a transaction, the import carries out the intent records of the
+// others, as their heads would [decision-kept]. It drops all other intent records [presumed-abort].
 //
 // Thread-safety: none; the calls block. Memory: finish() holds the slots that it changes.
 #pragma once

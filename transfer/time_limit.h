@@ -1,5 +1,8 @@
-// Decides where the files of one server end for `--until` [import-until]. The times are those that Redis writes: the
-// AUX field `ctime` of a snapshot, and the annotation "#TS:" before the first command of each second.
+// Decides where the files of one server end for `--until`. The times are those that Redis writes: the AUX field `ctime`
+// of a snapshot, and the annotation "#TS:" before the first command of each second.
+//
+// **[import-until]** The files of each server end before their first timestamp that is not earlier than `--until`. A
+// transaction that is open there is left out. The import fails unless the rest is known to be earlier.
 //
 // Thread-safety: none. Pure.
 #pragma once

@@ -3,6 +3,9 @@
 // The digests are in a temporary file. Memory holds only their sums in a fixed number of buckets, and a comparison
 // looks at the keys of those buckets whose sums differ.
 //
+// **[expiry-is-no-write]** Keys and hash fields that expire do not count as changes, however many they are. The import
+// compares both scans as of the end of the second one, by its own clock or that of the source, whichever is ahead.
+//
 // Thread-safety: none; the calls block.
 #pragma once
 

@@ -1,5 +1,8 @@
-// Reads values from the old server with ordinary commands such as HGETALL, where Chainring cannot read what DUMP
-// returns [scan-reads-plainly]. One command reads a whole value, so the value is consistent.
+// Reads values from the old server with ordinary commands such as HGETALL. One command reads a whole value, so the
+// value is consistent.
+//
+// **[scan-reads-plainly]** The import reads a value in this way if Chainring cannot read its payload, or the server has
+// no DUMP. So a new RDB version or encoding does not prevent a migration.
 //
 // Thread-safety: none; the calls block. Memory: a few copies of the values of one call.
 #pragma once

@@ -1,5 +1,9 @@
 // The servers from which `chainring import --from` copies: one server, or all masters of a Redis Cluster.
 //
+// **[import-all-masters]** The streams of the masters need no common order as long as each key stays at one master. So
+// the import fails if any master reports an open slot or other owners of the slots, at the beginning or at the end. It
+// also fails when a stream has a key that was migrated.
+//
 // Thread-safety: none; every call blocks for a bounded time.
 #pragma once
 
