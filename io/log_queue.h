@@ -1,5 +1,8 @@
-// Writes the lines of a log on a thread of its own, so that no event loop waits for a full pipe or a hanging disk
-// [log-never-blocks]. Lines that do not fit into the queue are dropped and counted.
+// Writes the lines of a log on a thread of its own.
+//
+// **[log-never-blocks]** No event loop waits for a full pipe or a hanging disk. Lines that do not fit into the queue
+// are dropped, and a later line reports their number. A process that exits waits up to kLogFlushTimeout for the queue.
+// After a crash or a failed assertion, it waits up to 100 ms before it writes each last line directly.
 //
 // Thread-safety: safe. The child of a fork() has no writer thread, so it must not use or destroy its parent's queue.
 #pragma once

@@ -1,6 +1,9 @@
 // The replicated list of the requests that crashed a process, and that the cluster therefore refuses [crash-once].
 // Each process has a copy of it in a session::Quarantine.
 //
+// The leader removes a report after ten minutes by the time of locks [lock-time]. RING LIFT marks a report as lifted
+// but keeps it, so that a copy of the report that arrives late has no effect.
+//
 // Pure and deterministic. Thread-safety: none; one owner. Limits: protocol::kCrashReportsMax crashes.
 #pragma once
 
