@@ -1,5 +1,10 @@
 // How long the commands of one request have executed, without the time that they have waited [slow-is-execution].
 //
+// A command that can take long runs on a fiber, and the node times each slice of that fiber (base/world/stopwatch.h).
+// It also times each part of a walk such as KEYS. Short commands read no clock. The participants of a transaction
+// report the time of their steps to its leader (StepTime). The node sends RanLong to the router, which adds up the
+// parts. The head then answers the request itself, because a reply from the tail could pass the report.
+//
 // Thread-safety: none; plain state of one request. Limits: kCommandsMax commands of a transaction are kept apart.
 #pragma once
 

@@ -1,6 +1,10 @@
 // Connects the HitCurve with the real cache: it chooses the followed keys, sizes the models, and passes the uses on.
 // Reads in slots that this node does not head are collected for their heads [hit-curve].
 //
+// The share is chosen so that about 2,000 keys are followed when the node is full. The reads of other members arrive
+// after the write with which a client reacts to a miss. So the head keeps all uses for 100 ms, and puts such a miss
+// before that write.
+//
 // Thread-safety: none; one owner. The Database is not owned and outlives it.
 #pragma once
 

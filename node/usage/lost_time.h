@@ -1,6 +1,12 @@
 // Adds up the time that the transactions of this leader lose because they span slots [rules-by-lost-time]. It counts by
 // key, and by the placement rule that would have saved the time.
 //
+// A transaction loses the time from its arrival to its decision, and at least 0.1 ms. That time is added to each key,
+// and to up to three rules that take the common beginning of the keys as the tag. These rules differ in how much of it
+// is a wildcard. The beginning has to end with a whole word of one of the keys. So m0 and m1 get no rule, which would
+// also take all other keys that begin with m. Locks count neither as keys nor as a slot, because no rule or hash tag
+// can move them. A node counts the first 256 transactions of each second, and a sample of the others.
+//
 // Deterministic. Thread-safety: none; one owner. Limits: for each of two periods, kCountedMax rules and the keys of one
 // protocol::HeavyNames [usage-bounded].
 #pragma once

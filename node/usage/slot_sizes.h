@@ -1,5 +1,13 @@
 // Finds the largest slots of a node, and rules that would make a slot too large [no-crowded-slot].
 //
+// A queue's own keys are those keys of its transactions that have no id after the common beginning. Keys with ids may
+// be jobs, or records that stay and grow. They count as jobs only if they are not strings, and if their transaction
+// also uses a key with the segment wait, waiting, queue or wip, as BullMQ and RQ do. Up to 256 KiB of other keys may
+// always join a queue. Without a maxmemory, the memory for data is what `maxmemory auto` would give.
+//
+// The sizes are estimated from about 2,000 keys. The estimate can miss a few very large keys, and it takes jobs whose
+// ids look like words for unrelated data.
+//
 // Deterministic. Thread-safety: none. Units: bytes of one copy. Cost: a look at each slot that has keys.
 #pragma once
 

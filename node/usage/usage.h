@@ -1,7 +1,15 @@
 // Observes how the keys of a node are used, and answers RING TOP and HOTKEYS for it (docs/design/usage.md).
 //
-// Commands are sampled and keys are counted only while somebody asks. The prediction of hit ratios and the count of
-// the time that transactions lose run all the time.
+// Commands are sampled and keys are counted only while somebody asks. A node samples up to about 20,000 commands a
+// second, and each stands for those that were skipped. It walks its keys in short steps, in an order that makes the
+// beginning a fair sample. The prediction of hit ratios and the count of the time that transactions lose run all the
+// time.
+//
+// **[key-counts-once]** Only the head of a slot counts its keys and evictions. A request counts at the one node that
+// executes it.
+//
+// The nodes keep the state of HOTKEYS, so all routers and their workers see the same tracking. A node that restarts
+// takes no part in it until the next HOTKEYS START.
 //
 // Deterministic. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. The wall time
 // of a Now is the time of keys.

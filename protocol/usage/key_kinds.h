@@ -1,7 +1,10 @@
-// Tells the words of a key's name from its ids, without knowing how the application names its keys [kinds-of-keys].
+// Tells the words of a key's name from its ids, without knowing how the application names its keys.
 //
-// The *kind* of a key is its name with `*` in place of each id, such as user:*:feed. Ids that look like words can be
-// recognized only among many keys, which protocol/usage/kind_table.h does.
+// **[kinds-of-keys]** Each key counts for exactly one *kind*, which is its name with `*` in place of each id, such as
+// user:*:feed. Numbers, digests, UUIDs and random tokens are recognized by their form. Ids that look like words are
+// recognized because many rare words follow the same beginning (protocol/usage/kind_table.h). Nodes, routers and
+// `chainring top` all fold such words into `*` until their lists are short enough. What still does not fit counts as
+// the rest, so the rows add up to the whole.
 //
 // Thread-safety: pure functions. Limits: they read the first kPlacementKeyBytesMax bytes of a name.
 #pragma once

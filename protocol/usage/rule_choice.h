@@ -1,6 +1,9 @@
 // Decides which placement rules are worth suggesting [rules-by-lost-time]. The status and `chainring top` both use
 // this, so they agree, although the status does not know the text of most rules.
 //
+// Among rules with the same first word, the one for the fewest segments wins, unless another saves more than four times
+// as much.
+//
 // Thread-safety: pure functions.
 #pragma once
 
