@@ -1,5 +1,11 @@
-// What one user may do, and the judgement of requests by it [one-judge]. The rules are those of Redis 7.2. Keys are
-// found by key_positions() and use_of_key(), as for routing, so the two cannot disagree.
+// What one user may do, and the judgement of requests by it. The rules are those of Redis 7.2.
+//
+// **[one-judge]** Only this class compiles rules and judges requests. Keys are found by key_positions() and
+// use_of_key(), as for routing, so the two cannot disagree. A request whose keys these functions cannot find is refused
+// to a user who does not have all keys.
+//
+// **[channel-rights]** Channels are judged as in Redis, at the publisher's process and at the listener's. That includes
+// the channels of keyspace events.
 //
 // Thread-safety: none; one owner, because a judgement may use scratch memory.
 #pragma once

@@ -1,5 +1,10 @@
-// Makes the connected clients follow a new list of users [clients-follow]. It closes those who could not log in any
-// more, and ends what the others have begun and may not do any more.
+// Makes the connected clients follow a new list of users.
+//
+// **[clients-follow]** A process acts on a new list in the turn in which it gets it. It closes the clients whose user
+// is gone or `off`, has lost the password that they logged in with, or has lost a channel or prefix that they listen
+// to. A client that has shut itself out by its own command stays, unless it has deleted its user. For the other clients
+// the process judges again what they have queued after MULTI, and their blocking commands. It ends MONITOR where that
+// right is gone. A script that has begun runs to its end with the rights that it began with.
 //
 // Thread-safety: none; owned by the Clients. What the constructor gets is not owned and outlives it.
 #pragma once

@@ -1,5 +1,9 @@
 // Prepares ACL SETUSER, ACL DELUSER and ACL REPLACE for the leading coordinator, which carries them out [shared-users].
 //
+// **[default-taken-over]** requirepass is the password of the user `default` until a command first changes that user.
+// That change takes over both passwords of the process that was asked, because there are two during a rotation. From
+// then on CONFIG SET requirepass is refused, and CONFIG GET requirepass returns nothing.
+//
 // Thread-safety: none; plain functions over the caller's values.
 #pragma once
 
