@@ -1,5 +1,15 @@
 // Judges chains of certificates: the one that a process serves, and those that its clients have shown.
 //
+// **[chain-as-served]** A certificate counts as valid while a client can build a valid path from what the process
+// sends. The process sends the certificates in tls-cert-file. If that file has only one, OpenSSL adds its issuers from
+// tls-ca-cert-file and tls-ca-cert-dir. A path ends at a root that the process or its system knows, or else at the last
+// issuer that is sent. So an expired certificate does not count if no path needs it, such as an old cross-signature.
+// The metric, the status and the check of a renewal all use these dates.
+//
+// A renewal's path also ends at the authority at which the last valid chain ended, because clients know that one. A
+// process that has just started has no such chain, and cannot tell a cross-certificate of a private root from an
+// intermediate. It serves the file, but reports it as expired unless tls-ca-cert-file has the root.
+//
 // Thread-safety: safe, because a certificate never changes.
 #pragma once
 

@@ -1,5 +1,9 @@
 // What the other files of this folder share of OpenSSL's contexts and errors.
 //
+// **[no-resumption]** There are neither session tickets nor a session cache, and tls-session-caching has no effect. A
+// resumed session would outlive a change of the certificate authorities. Besides, HTTP asks for no certificate, so a
+// ticket from there could open a port that demands one.
+//
 // Thread-safety: safe. OpenSSL keeps its errors for each thread.
 #pragma once
 

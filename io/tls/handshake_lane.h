@@ -4,6 +4,17 @@
 // A connection first waits for a *place*, which costs no CPU time. It keeps the place until its handshake ends. A place
 // is given only while the thread has few steps to do. So a handshake that has begun finishes soon, however many wait.
 //
+// A connection has 10 s to complete its first record. It then waits for one of 1,024 places, in the order in which the
+// connections were accepted. Only maxclients and the time limit for logging in end that wait. With a place, it has 10 s
+// to finish. Peers are known by the name of their key in the first record.
+//
+// The thread for clients has the nice value 5. Where cores are scarce, an event loop gets three times its CPU time. A
+// higher value would starve new clients on a busy machine.
+//
+// Closing 10,000 connections takes about as long as a lease lasts. So the loop notices the ends of at most 128 clients'
+// connections in one iteration, and reads other input first. After a change of settings, it closes 128 TLS connections
+// every 10 ms [stricter-reaches-all].
+//
 // Thread-safety: none; it belongs to one event loop. The Poller is not owned and outlives it.
 #pragma once
 

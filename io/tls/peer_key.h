@@ -1,5 +1,13 @@
 // The pre-shared key with which the processes of a cluster encrypt their links [peers-by-key].
 //
+// The dialler demands a valid certificate, trusts no authority, and afterwards checks that the key was used. Otherwise
+// OpenSSL would accept a server that shows any certificate. It offers only TLS_AES_128_GCM_SHA256, because with a suite
+// of another hash function the acceptor would ignore the key. It offers one key. When that is refused, it connects
+// again at once with the key of the previous secret, so `chainring secret` works as it does without TLS.
+//
+// A relayed link consists of two connections, and each follows the setting of the process that dials it. The parent of
+// a node sends its exit notices in the same way.
+//
 // Thread-safety: safe.
 #pragma once
 

@@ -1,5 +1,6 @@
-// One end of a TLS connection [tls-in-io]. It turns records into text and back, and does no I/O: OpenSSL reads from
-// and writes to the caller's memory.
+// One end of a TLS connection [tls-in-io]. It turns records into text and back, and does no I/O: OpenSSL reads from and
+// writes to the caller's memory. An idle connection keeps no buffer. Renegotiation is refused, and so are more than
+// kKeyUpdatesMax key updates at once.
 //
 // Creating a session is cheap. The first shake_hands() does the setup, so that it happens beside the event loop.
 //
