@@ -2,8 +2,12 @@
 // Sentinel client the same answer [sentinel-agreement].
 //
 // An address is up while a process at that address reports that it serves. A process stops counting when its link
-// closes, or when it has been silent for a lease. An address that has been down is `recovering` until it has stayed up
-// for kRecoveryLeases. That time doubles with each further failure [sentinel-no-storm].
+// closes, or when it has been silent for a lease.
+//
+// **[sentinel-no-storm]** An address that has been down is `recovering`, and gets no new clients, until it has stayed
+// up for kRecoveryLeases. That time doubles with each further failure. It does not wait if no other router is healthy,
+// or if all routers were down together. A leader that is new, or that was paused, marks its list as incomplete for one
+// lease. Routers then keep what they knew about the routers that it does not mention.
 //
 // Routers propose the router for a group of hosts. The first proposal holds until that router is down [sentinel-stays].
 //

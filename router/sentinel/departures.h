@@ -1,5 +1,9 @@
-// Disconnects the Sentinel clients of a router when another one would serve them better [sentinel-disconnects]. Most
-// libraries ask the Sentinels again only when their connection has closed.
+// Disconnects the Sentinel clients of a router when another one would serve them better.
+//
+// **[sentinel-disconnects]** Most libraries ask the Sentinels again only when their connection has closed. So a router
+// that has named other routers for a lease closes the clients of all hosts that have an assignment, after their
+// requests in flight. While it cannot serve [cannot-serve], it repeats that after each request-timeout-ms. It spares
+// the connections that listen to +switch-master, and those whose last command was SENTINEL or administrative.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it. All times are monotonic.
 #pragma once

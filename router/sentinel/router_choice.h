@@ -7,6 +7,16 @@
 // A loopback address means something else on each host. So routers that announce one name only each other, and the
 // other routers never name them.
 //
+// A router that does not serve leaves itself out. If no other router is up, it names itself. A router that is cut off
+// [cut-off-router] also avoids the hosts of the nodes that it still reaches. Their routers are on its side of the
+// partition, although its last list calls them healthy. A worker that hears the leader goes by the list instead,
+// because other workers may serve at its address.
+//
+// **[sentinel-replicas]** A client's replicas are the healthy routers besides its master, or else the master itself.
+// The list is never empty, because redis-py would then ask every Sentinel, also a dead one. Each has the flags
+// `slave,disconnected`. A router says that it is a master, so ioredis and Predis would fail on it when they check the
+// role. They skip a disconnected replica, and redis-py does not.
+//
 // Thread-safety: a plain value.
 #pragma once
 

@@ -1,9 +1,15 @@
-// The router as a Sentinel. It answers the SENTINEL commands from the leading coordinator's list of routers, and
-// notifies the subscribers whose router has failed [sentinel-switch].
+// The router as a Sentinel. It answers the SENTINEL commands from the leading coordinator's list of routers.
 //
-// A client whose router has died asks at once, and may be faster than the leader's new list. Some clients never recover
-// from being sent to a dead master. So an answer that names a master waits for one round trip to the leader, but for
-// half a heartbeat at most [sentinel-fresh].
+// **[sentinel-fresh]** A client whose router has died asks at once, and may be faster than the leader's new list. Some
+// clients never recover from being sent to a dead master. So an answer that names a master or replicas waits for a
+// round trip to the leader that began after the question arrived. Questions share round trips, and wait for half a
+// heartbeat at most. At a router that is starting, they wait for up to kStartHeartbeatsMax heartbeats.
+//
+// **[sentinel-switch]** When a client's router is down, the client gets +sdown and then +switch-master, if it has
+// subscribed to them. Other clients get nothing. There is one message for each of sentinel-master-names, and for each
+// name that clients have asked this router for. On the data port, patterns receive these messages only after some
+// client has asked for a name. So an application that subscribes to `*` in a cluster without Sentinel clients sees none
+// of them.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it.
 // Limits: it remembers kMasterNamesMax names that clients have asked for, and forgets the least recent one first.
