@@ -4,6 +4,10 @@
 // Nothing outside may keep a pointer into it. No part may end the term from within one of its own calls; it returns
 // that wish to the Coordinator, as ClusterFounder::take_replacement() does.
 //
+// **[state-of-a-term]** A coordinator that leads again uses no lease, report or pending proposal of its earlier term.
+// What has to last longer is named in AcrossTerms and in coordinator/ring/ring_memory.h. Examples are counters, exit
+// notices, and waits that an election must not restart.
+//
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 

@@ -1,6 +1,11 @@
 // Measures in time how far one log is behind another one that keeps growing [laggards-named]. A number of entries would
 // not do, because a log that stands still in a quiet group lacks only a few.
 //
+// **[laggards-named]** The leader measures how long ago each other coordinator last had the entries that it should
+// have, and was in no doubt. If that is more than two leases, or if its disk went back, the status has the problem
+// `coordinator_behind`, whatever the cause. `chainring wait` and rolling restarts wait for that problem to end. A
+// follower measures the same for its own readiness.
+//
 // Thread-safety: a plain value.
 #pragma once
 

@@ -21,6 +21,18 @@
 // A server that has just started, or whose disk went back, is in doubt. Its votes and acknowledgements count only
 // together with those of all voters [doubt-until-safe].
 //
+// **[send-before-sync]** The leader sends entries while it is still syncing them itself, but counts toward the majority
+// only when its own sync is done. No message may promise what a crash could erase. So a server sends a vote, a request
+// for votes or an acknowledgement only after it has synced the state that the message reports. It sends no message of a
+// term before it has synced that term, and never acknowledges entries that were replaced during their sync. Followers
+// learn of a commit with the next entry, or after 2 ms.
+//
+// **[patient-elections]** Elections finish even if disks or links are slower than `election-ms`. A server starts no
+// election while it is syncing its term or vote, and afterwards adds twice the duration of that sync to its timer. From
+// the third term in a row without a leader, each term doubles the timeout, up to 16 times `election-ms`. A new leader
+// delays its first quorum check by the time that its election took. The timeout returns to `election-ms` as soon as a
+// leader is known, so the next failure is noticed as quickly as before.
+//
 // Thread-safety: none; one owner. Messages from peers are checked, never trusted.
 #pragma once
 

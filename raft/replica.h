@@ -5,6 +5,16 @@
 // [sync-beside]. A Replica has no clock and no network either. Its owner passes the time to tick(), delivers incoming
 // messages to step(), and sends the messages that take_messages() returns.
 //
+// **[snapshot-pieces]** A snapshot holds the state as of the entry at which it began. The server produces one chunk in
+// each turn, but none while 8 MiB wait for the disk, and keeps applying later entries meanwhile. The snapshot replaces
+// the older entries on disk only when it is synced. One is also due when the applied entries fill half of the log file.
+// A leader that is sending a snapshot delays the next one, which would restart the transfer, unless its log is full and
+// cannot grow.
+//
+// **[writes-await-space]** A write that fails for lack of space is repeated four times a second, with all its bytes. To
+// Raft, that is a slow disk. A coordinator that cannot write at its start takes no part in the group until it can. A
+// change of the file `identity` is saved when there is space, because the log has the same facts.
+//
 // Thread-safety: none; one owner.
 #pragma once
 

@@ -4,7 +4,13 @@
 // around an item or around the list, and the brackets of an array. Quotation marks protect nothing, because a shell or
 // an environment file may or may not have removed them. In a key prefix, \xHH stands for any byte instead.
 //
-// What a cluster has stored is never read in this way, because it decides where keys are [stored-lists-stay].
+// **[typed-lists]** This one parser reads all lists in settings. A spelling is either understood, or refused with the
+// right one. A leader whose `lock-prefixes` or `placement-rules` is ambiguous exits instead of bootstrapping a cluster.
+// A router sends a cluster-wide list to the leader in its plain form, which every release reads.
+//
+// **[stored-lists-stay]** The parser never reads a list that the cluster has stored. So all releases agree on where a
+// key is, and on whether it may be evicted. The processes of an existing cluster start even if their own values are
+// ambiguous, and the status names a stored value that is probably mistyped.
 //
 // Thread-safety: pure functions. The returned views point into the argument.
 #pragma once

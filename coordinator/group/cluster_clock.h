@@ -5,6 +5,12 @@
 // The leader steers the time. The others ask for it once a second and carry it on, and so the next leader continues
 // it.
 //
+// A leader that sees a clock step asks all coordinators for their clocks again. It follows if most of the new readings,
+// and at least two, are ahead. If the clocks return within a minute, the time returns with them at once. A single
+// coordinator compares its clock with those of the nodes. It follows its own step when a node shows it too, but never
+// while another node still shows the old time. Without either, it follows after a minute. Of an even number of clocks,
+// the middle value counts that is nearer to the present time of keys.
+//
 // Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
 

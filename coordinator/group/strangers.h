@@ -2,6 +2,10 @@
 // link of each, only to fetch its statement, and refuses all others. A stranger never becomes a Peer, so it gets no
 // lease, map or users [cluster-identity].
 //
+// A stranger keeps dialling. A node that has joined this cluster instead reports the saved slots and logs in its
+// directory with each heartbeat, including those of its former workers. Files count as data unless their map file says
+// that the node never had a key.
+//
 // Volatile. Thread-safety: none; one owner. The Environment outlives it. Limits: kStrangersMax processes, with one link
 // each.
 #pragma once

@@ -1,5 +1,9 @@
 // Which requests the leader refuses so that the state fits into the disk space of every coordinator [growth-refused].
 //
+// New locks, functions and users are refused first. Scripts, revocations and changes of existing locks may use
+// kHoldersBytes more. The entries of the ring are never refused, and a margin of 1 MiB is left for them. A request
+// above kEntryBytesMax needs room for four times its size, because the logs may have to grow for it.
+//
 // Thread-safety: plain values.
 #pragma once
 

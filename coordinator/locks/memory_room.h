@@ -1,6 +1,11 @@
 // Which requests the leader refuses so that the state fits into the memory of every coordinator [state-fits]. Only the
 // leader decides, before it logs a request. So the coordinators may differ in their memory, and in their release.
 //
+// The size includes all copies: one snapshot that is written, sent or installed, and what the node and the router of
+// the same host keep. A coordinator drops its old state before it loads a snapshot. Stored replies count for half of
+// the limit at most, because no client can remove those of a router that is gone. From a quarter on, the leader bounces
+// writes earlier. Before cluster version 36, the leader knows only its own limit.
+//
 // Pure. Thread-safety: none; one owner. Units: bytes, as State::memory_bytes() counts them.
 #pragma once
 

@@ -1,6 +1,11 @@
 // Keeps the nodes' copies of the functions and scripts up to date [shared-recovered]. A node whose copy is recent gets
 // only what has changed [scripts-by-change].
 //
+// **[scripts-by-change]** Loading, replacing or deleting a script or a library sends and stores only the difference
+// between the old copy and the new one. The leader keeps the last 256 differences, up to 2 MiB, and sends the whole
+// copy only to a node that is further behind. A node appends the difference to its map file [map-on-disk], and rewrites
+// the file when it would double in size.
+//
 // Pure. Thread-safety: none; one owner. Memory: twice protocol::KeptScripts::kBytesMax.
 #pragma once
 

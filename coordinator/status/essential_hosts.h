@@ -1,5 +1,8 @@
 // Warns in RING STATUS when the loss of one host would stop the cluster, or some of its slots [host-loss-shown].
 //
+// **[host-loss-shown]** The status names each host without which the available coordinators would be no majority. If
+// there is none, it names each host that has the last available copy of a slot, unless `on-loss` is `empty`.
+//
 // Thread-safety: a pure function over the caller's values.
 #pragma once
 

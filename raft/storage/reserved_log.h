@@ -15,6 +15,12 @@
 //     proves to have been synced is damage: ErrorCode::corrupt.
 //   - Bytes can be read although they were never synced, because only the process died: `repair` writes them again.
 //
+// An entry that does not fit waits for a larger file or for a snapshot, but votes do not wait with it. The last part of
+// the log is kept for the entries of new leaders. Each stored entry records the commit index, so a follower can compact
+// a full log after a restart, before a new leader has committed anything. A server that begins to campaign forgets the
+// uncommitted entries that it had no room for. A follower ignores the chunks of a snapshot that go beyond its files,
+// until the files have grown.
+//
 // Thread-safety: none; one owner. Memory: it keeps a copy of the entries after the snapshot.
 #pragma once
 

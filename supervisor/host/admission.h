@@ -3,6 +3,16 @@
 // A new host runs only a router, which cannot bootstrap anything. That router's setting `coordinators` is the host's
 // *proposal*: the whole list of hosts, under names that no member uses. The other hosts read it with INFO.
 //
+// A new host takes these steps:
+//   1. It listens at the ports of its coordinator and its node for 3 s, and for as long as it waits for other hosts. If
+//      an unlisted process dials it and proves the peer secret, the host makes no proposal, and can only join.
+//   2. It asks all listed hosts. If one of them is a member, it stores that member's coordinators and joins them.
+//   3. The first three hosts start coordinators for a bootstrap only when every listed host has answered that it is
+//      new, and has the same list in the same order.
+//
+// A member takes its names and its coordinators from its file, and not from the list. It warns of a list that has none
+// of its coordinators, or only itself while it has several coordinators.
+//
 // Thread-safety: value types and pure functions.
 #pragma once
 

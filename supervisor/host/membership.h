@@ -1,5 +1,10 @@
 // What a member host concludes from the answers of the coordinators at the listed hosts [hosts-follow].
 //
+// **[hosts-follow]** A member reads its list again every five seconds, and asks the coordinator's port of each listed
+// host. It takes the coordinators of the newest answer that has a leader, and gives them to its children by CONFIG SET.
+// While there is no leader, it only corrects the addresses of coordinators that answer at other listed hosts. A host
+// keeps its names when it moves, so a new host avoids those that the cluster has at other addresses.
+//
 // Thread-safety: value types and pure functions.
 #pragma once
 
