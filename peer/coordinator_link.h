@@ -6,6 +6,12 @@
 // It logs a warning when the leader grants leases of another length than this process' settings were checked for
 // [times-fit].
 //
+// **[far-leader-reached]** A handshake gets 200 ms at first, and twice as long after each timeout, up to 1 s. A quick
+// answer from a coordinator on the same host does not shorten the time that the leader gets. Timeouts with other
+// coordinators count too, if they came before the leader was named, because the whole network may have become slow.
+// After a timeout with the leader, the process returns to the coordinator that has named it, because the others may be
+// cut off too. A leader that has closed or refused the connection counts as dead, and is not reached by a relay.
+//
 // Thread-safety: none; one owner.
 #pragma once
 

@@ -2,6 +2,12 @@
 // pings, and then blocks the connection for good at its first large frame. So the check sends a padded ping, as path
 // MTU discovery does (RFC 4821), and the answer is padded too.
 //
+// **[large-packets]** After a link to a node has fallen silent, a new connection is used only when that ping has
+// crossed it in both directions. If it makes no progress for a lease, the link is *stalled*, and handshakes no longer
+// count as signs of life. The process then sends one such ping on its other links, which shows whether its own host is
+// at fault. A router skips the check if it reaches no node and no other router does better, because small requests
+// still work.
+//
 // Thread-safety: none; the functions use only their arguments.
 #pragma once
 

@@ -1,6 +1,13 @@
 // Links between peers, and the frames on them (docs/wire.md). A link begins with the handshake of
 // peer/handshake.h.
 //
+// **[one-way-silence]** Frames that arrive say nothing about the other direction. So a process also pings a node that
+// it hears, after half a lease. A node that gets no byte on a link for two leases sends `unheard`. The link then counts
+// as silent, unless the process that connected was paused itself.
+//
+// **[thin-link]** A link on which bytes get through is never silent or stalled, however long a frame takes. A node
+// sends `busy` while a frame arrives bit by bit. With TLS, only whole records of up to 16 KiB count.
+//
 // Thread-safety: none; one owner. The Transport is not owned and outlives these.
 #pragma once
 

@@ -5,6 +5,9 @@
 // has registered under its name. A member that is *absent* may be frozen or cut off; when it returns, it continues with
 // all its data. Only an operator can know that it will not return.
 //
+// The leader grants no further lease to a member that the operator's command names as gone. The command's entry in the
+// Raft log has no effect if a chain has changed in the meantime.
+//
 // Pure: time is an argument. Thread-safety: plain functions over the caller's values.
 #pragma once
 

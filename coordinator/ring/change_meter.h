@@ -2,6 +2,16 @@
 // the rest will take. The totals of the last change are kept, because a short one is over before an operator asks for
 // its progress.
 //
+// **[time-left-by-bytes]** The leader weighs each missing copy with the size of its slot. A copy stops counting when
+// its learner has completed it, and the copy of a large slot counts by the part that the learner lacks. The time left
+// is this work, divided by the pace of the last kWindow. The time before the first advance does not count. A move often
+// begins with a trickle, so there is no estimate until it has advanced for kWindow, or by about 5 %.
+//
+// **[progress-never-falls]** The leader replicates the progress at most twice a second, and the status shows what is
+// replicated. When a new target or a failure adds work, the percentage stays, and rises more slowly afterwards. Only a
+// new change or a rollback starts from zero. If a change has to spread the keys first, that counts as its first half,
+// by the number of keys.
+//
 // Volatile: a leader continues from the replicated progress [progress-never-falls], but has no totals of a change that
 // began before it led. Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once

@@ -1,8 +1,13 @@
 // Predicts each member's memory under another assignment of slots [one-forecast]. The plan of a change, its refusal
 // and repairs all use this one function.
 //
-// Members report their largest slots one by one [unequal-slots]. It assumes that the other slots of a member are
-// equally large, and that compression gains no more than it has so far.
+// **[unequal-slots]** A heartbeat lists up to 64 slots that each have at least 1/256 of the member's data. The forecast
+// counts each of these with its own size. It assumes that the other slots of the member are equally large, and that
+// compression gains no more than it has so far.
+//
+// **[kept-forecast]** The keys that `evict-only` does not name must fit as all keys must under `noeviction`. They count
+// with their size before compression, because a new copy may compress them less well. The same holds for the keys that
+// a new placement rule moves.
 //
 // Thread-safety: pure functions over the caller's values. Units: bytes.
 #pragma once

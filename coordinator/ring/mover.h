@@ -1,6 +1,21 @@
 // Moves slots from the table in force to the target [intention-first, one-barrier, copy-stream]. Slots get goals, a
 // batch at a time. When the new members have copied them, one barrier changes the chain to its goal.
 //
+// **[goals-carry-over]** When a slot needs another goal, the leader replaces the old one in a single step. A learner
+// that is in both goals keeps its copy. A goal is replaced or cancelled when the target changes, when a member loses
+// its lease or is excluded, and when a new member is full or is shutting down.
+//
+// **[cancel-ends]** A cancellation is never refused for lack of memory. If the rollback has waited kRollbackPatience
+// for memory, it ends, and the slots stay where they are. They move on when a node that was full has free memory again.
+// Writes may fill more memory than copies may. So a member that was over 15/16 full may use all of its maxmemory for
+// copies, until it has as many slots as it had then. It forgets that number when it restarts, or when maxmemory
+// changes.
+//
+// No planned barrier begins for 100 ms after a failover, so that the requests that have waited for it are not paused
+// twice. The same pause follows the first goals of a node. Empty slots are copied at once, and a router that had not
+// yet connected would have to close its subscribers [gap-closes]. This pause begins no earlier than five heartbeats
+// after an election, because a router takes that long to time out on a frozen leader.
+//
 // Volatile: which slots members have copied, which members have no room, and how long a barrier has been open. A new
 // leader continues from the goals in the replicated state and receives the rest within a heartbeat. Pure: time is an
 // argument. Thread-safety: none; one owner.

@@ -1,6 +1,18 @@
 // The chains through which a slot passes when it cannot go to its target in one step [repair-first,
 // second-before-third, tail-stays].
 //
+// **[repair-first]** An unavailable member of the target delays only the copies that it is meant to receive. A member
+// that is still loading its old log is unavailable in this sense, and the status says that the slots wait for that
+// load.
+//
+// **[second-before-third]** A slot with one copy gets one learner, in another zone or on another host if possible. Its
+// holder begins no third copy while it has second ones to send. That halves the time in which one more failure would
+// lose data. Copies that only wait to settle [logged-before-joining] hold up no others. A second copy that has settled
+// never waits for an unfinished third one. See also Mover::kQuickRepair.
+//
+// **[tail-stays]** A move to a chain that is still shorter than its target keeps the old tail at the end. Learners copy
+// from the tail, and only an old member has the records that the next returning node has missed [missed-records].
+//
 // Thread-safety: pure functions over the caller's values.
 #pragma once
 

@@ -3,6 +3,10 @@
 // A seam is a border between two ranges that differ only in their epochs. Each barrier of a move leaves some. A barrier
 // from the chains to the same chains removes the seams among its slots, because it gives them all one epoch.
 //
+// **[small-map]** Every process works through all ranges when it applies a map, and a slow move takes thousands of
+// barriers. So when no slots move, the map has at most kSeamsMax ranges more than its chains require. A merge begins
+// only when no move needs a barrier, and not while resharding is paused.
+//
 // Thread-safety: a pure function over the caller's values. Its time is linear in the number of ranges.
 #pragma once
 

@@ -2,6 +2,17 @@
 // there is no memory [spare-copies]. A spare copy is a third or later one that replaces a lost copy, and either adds
 // no host to its chain or stands in for a missing zone. The target also follows the size of the home [home-is-pinned].
 //
+// **[spare-copies]** A spare copy is not worth an eviction or a refused write. The target has spare copies only if they
+// fill no member beyond 3/4 of its maxmemory, or make the fullest member hardly any fuller. Those that stand in for a
+// host or a zone are dropped again when a member is 7/8 full, or would be within kLookAhead. A host or zone is
+// *missing* if all its nodes have been absent for `repair-after-ms`, and chains can no longer be spread as widely as
+// before. It stops being missing when an operator removes these nodes.
+//
+// **[home-is-pinned]** The home keeps its members through a growth, as far as the failure domains allow. The target
+// records which fraction of all bytes it assumes to be at home, and gives these members fewer other slots for it. The
+// leader compares that with the heartbeats, and makes a new target if that relieves the fullest member by 4 %. A
+// failure or a restart keeps the figure, so it moves no slot without need.
+//
 // Volatile: a new leader checks the replicated target against the heartbeats. Pure: time is an argument.
 // Thread-safety: none; one owner.
 #pragma once

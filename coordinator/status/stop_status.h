@@ -1,5 +1,9 @@
 // The one account of slots that are being saved, are on disk, or are being loaded.
 //
+// **[loads-show-progress]** The status shows the progress and the time left of each node that reads its files. Such a
+// node uses all its CPU time on purpose, so the status does not call it overloaded. The progress of loads and saves is
+// measured in bytes, because one slot may have all keys.
+//
 // Thread-safety: pure functions over the caller's values.
 #pragma once
 

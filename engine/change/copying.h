@@ -9,6 +9,16 @@
 // An op with a long element is staged (engine/change/staging.h). It shares the element, so the key may change while the
 // pieces are sent. The ops of such changes wait in the cursor until the long op has been sent.
 //
+// **[whole-key-ops]** Only an op on a whole key creates or removes a key. The first piece of a large key contains
+// everything except its elements. So the learner never mistakes a collection that is still empty for a deleted key.
+//
+// **[idempotent-ops]** Ops on elements are assignments, so it does not matter whether the learner already has that
+// element. Lists are the exception, because their positions shift. A learner has the first elements of a list, and gets
+// only the changes that affect those.
+//
+// **[half-copied]** Any number of keys may be partly copied at the same time. When RENAME moves such a key, the
+// progress of its copy moves with it. SWAPDB does the same for whole databases, so no command restarts a copy.
+//
 // Thread-safety: none; part of the Database.
 #pragma once
 

@@ -14,6 +14,16 @@
 //
 // Streams are served in the order in which they began, so neighbouring slots become complete together.
 //
+// **[copies-outlast-barriers]** A learner keeps a complete copy when its link breaks or the chain gets a new epoch, as
+// after a barrier that was rolled back. The tail puts the records that the learner has not acknowledged into its
+// backlog, and the learner catches up from there. The learner offers its copy in every request, because the tail may
+// have restarted its stream under a map that the learner has missed.
+//
+// **[copies-outrun-writes]** Writes to the slot that is being copied speed its copy up beyond the usual pace
+// [moves-yield]. For each byte of their ops, the tail sends a byte of keys. A learner that catches up gets two bytes
+// for each byte of new records. So a slot that takes all writes of the cluster is copied too. Only a full link, a full
+// learner and `copy-rate` hold these bytes back.
+//
 // Pure: the keys are behind CopyContent, messages come out. Thread-safety: none; one owner. What the constructor takes
 // is not owned and outlives it.
 #pragma once

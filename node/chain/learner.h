@@ -1,6 +1,9 @@
 // The receiving side of joining [copy-stream]: the slots of which the table makes this member a learner, and their
 // copies. That includes the copies that it keeps while it is to return to their chains [kept-copy].
 //
+// **[reports-in-batches]** Each `learned` makes the leader plan again. So a learner reports its complete copies when it
+// has kSlotsPerReport new ones, when it has all, and with each regular heartbeat.
+//
 // Pure: messages come out. Thread-safety: none; one owner. All that the constructor takes outlives it.
 #pragma once
 

@@ -2,6 +2,10 @@
 // their slot is not closed, or their part of it is open [holders-served]. MovedKeysCheck closes a slot before it
 // searches it, and opens the parts in which it finds such a key.
 //
+// **[holders-served]** The holder of a matching lock can renew and release it during the whole change of the lock
+// patterns. Its whole part stays open, because libraries keep helper keys beside a lock. A request for a free matching
+// name waits until protocol::kFreeNamesWait is over, and then fails with TRYAGAIN.
+//
 // Thread-safety: none; one owner.
 #pragma once
 

@@ -1,5 +1,10 @@
 // A name that fits a lock pattern, but is too long for it, never becomes a key of a slot [long-lock-names].
 //
+// **[long-lock-names]** A name that fits a lock pattern, but has more than 512 bytes, cannot be created. The head
+// refuses a write that names such a key, unless the key exists. So a stored key stays in its slot, and never gets a
+// second holder. Raising the limit instead would make such keys unreachable. The check of a long name takes at most
+// about a million steps, and a name that needs more is refused as well.
+//
 // Thread-safety: that of the database.
 #pragma once
 

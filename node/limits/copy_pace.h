@@ -6,6 +6,9 @@
 // copy. It includes the time that the process waited for a processor. So copying slows down when other processes are
 // busy.
 //
+// **[moves-yield]** The busier its clients keep a node, the less it copies. The shares of its time stand below. A copy
+// is urgent while slots get missing copies, or while all members of a chain are leaving.
+//
 // Pure. Thread-safety: none; one owner.
 #pragma once
 

@@ -9,6 +9,18 @@
 // slots. So may the slots that a member has kept, because they are in its memory already, and those that it has handed
 // over when it was full.
 //
+// **[full-repairs]** A full cluster becomes whole again after a node has restarted or was replaced. The leader lets a
+// member use all of its maxmemory for missing copies if the member's whole target fits there, and if another member has
+// no more memory than this one. The same holds for the successor of a running node, so the removal of that node is not
+// refused. A member that takes over from a node that may still return does not get this permission. If the last writes
+// took the sources beyond their limit, the copy may exceed it too, by at most 1/32. Without sharding, a member that has
+// the home needs no permission, because all other slots are empty. So this case also works during an upgrade from
+// 0.6.0.
+//
+// **[whole-copy-fits]** A slot cannot be copied in part, so a slot that fills its source must fit into an equal node.
+// The learner of the home [home-stays] may use all of its maxmemory, and 1/32 more under `noeviction`. No node drops a
+// kept or reloaded copy [kept-copy] for an excess of less than 1/32 of that copy.
+//
 // Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
 

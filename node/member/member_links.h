@@ -1,6 +1,12 @@
 // The links between this node and other nodes. It dials those that the chains need, and sends the chains' messages.
 // It also pings the members whose witness this node is [second-opinion].
 //
+// **[accusation-lasts]** A node accuses a member that has been silent for a lease, if that member owes it an answer, or
+// if a transaction, a move of keys or a subscription has asked for a link to it. The other end of a stalled link is
+// accused even if it owes nothing. The node keeps dialling and accusing the member until their link is up again, even
+// if they no longer share a chain. So the leader knows that a link is still bad while one end is excluded, and learns
+// when it is mended.
+//
 // Thread-safety: none; one owner. It owns the links that it dials. The arguments of the constructor outlive it.
 #pragma once
 

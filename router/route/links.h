@@ -1,5 +1,9 @@
 // The router's links: one to each member that serves slots or may soon serve them, and one to the coordinators' leader.
 //
+// The router reaches a silent member through another member. It tries up to two of them in turn, and prefers those on a
+// third host. It accuses a member after two leases of silence on both the direct link and the relayed ones, but only if
+// it could hear the leader during that time [gray-failure].
+//
 // Thread-safety: none. Transport, Random, Log and the Handler are not owned and outlive it.
 #pragma once
 
