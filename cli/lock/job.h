@@ -4,6 +4,11 @@
 // the command and enforces the deadline. Both are child subreapers, so either one finds the whole job when the other is
 // killed. The command stays in the wrapper's process group, so the terminal and the shell treat them as one job.
 //
+// The watchdog has a session of its own, so signals for that group do not reach it. A timer sends SIGCONT to a stopped
+// watchdog, and the kernel sends SIGCONT to the wrapper when the watchdog's socket closes. A second thread of the
+// watchdog renews the lock while job control has suspended the wrapper, and while a descendant cannot be signalled. The
+// thread that enforces the deadline never waits for the network.
+//
 // Thread-safety: none. A program runs at most one job, on its only thread. Times are those of io::read_mono().
 #pragma once
 

@@ -4,6 +4,9 @@
 // A batch that changes nothing needs no entry [free-poll]. Its numbered writes could run again, but not after a later
 // write of their client. So their answers are kept here, and the next entry of the same sender carries them.
 //
+// When a sender has too many unconfirmed answers, the leader bounces its new writes. The sender repeats them in order,
+// and thereby confirms what it has received. So only dozens of senders with very long replies can fill the table.
+//
 // Volatile. Thread-safety: none; one owner. The replicated table is not owned and outlives it.
 #pragma once
 

@@ -1,5 +1,10 @@
 // Decides how long the leader waits with its next entry for the clients that it has just answered [gathered-entry].
 //
+// **[gathered-entry]** After a commit, the next entry waits until the clients whose writes were answered have sent
+// their next requests, but for a quarter of a commit at most. Otherwise the first of them would begin an entry alone,
+// and all others would wait for two syncs. A single client never waits, and neither does a transaction over several
+// slots.
+//
 // Volatile. Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
 

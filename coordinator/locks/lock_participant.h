@@ -10,6 +10,10 @@
 // Until the vote only the mark guards what steps have seen. Their locks are also *reserved*, so that a hot lock does
 // not starve the attempt. A reservation lapses, so that a slow home does not starve the lock's owner.
 //
+// **[pins-shown]** When a pin has lasted for a second, LOCK LIST and LOCK INFO stop waiting for it. They show the lock
+// as it was before the transaction, and LOCK INFO adds `pinned_ms`. The status reports the problem `locks_pinned`. Both
+// commands still wait for earlier requests of their own client [client-order].
+//
 // Volatile: a new leader begins with what the state has. Pure. Thread-safety: none; one owner. What the constructor
 // takes is not owned and outlives it.
 #pragma once

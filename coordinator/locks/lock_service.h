@@ -9,6 +9,13 @@
 // its locks [client-order]. A batch ends when the work of a turn is used up, because nodes would lose their leases
 // during a long turn [short-turns].
 //
+// **[early-answers]** A command that changes nothing waits only for a round of read-index, even while an entry is in
+// flight. Nobody has seen that entry's effects, so the command counts as earlier. It does wait if its client or one of
+// its locks has a request in that entry or in the queue, or if its reply could reveal an expiry.
+//
+// A scan of all locks, such as KEYS, may take several turns, and delays only other scans. One entry removes at most
+// about 2,000 expired locks. A request need not wait for that: an expired lock that it names counts as free at once.
+//
 // Volatile: a new leader begins without requests. Pure: time and randomness are arguments. Thread-safety: none; one
 // owner. What the constructor gets is not owned and outlives it.
 #pragma once

@@ -1,5 +1,9 @@
 // What is known of each lock beside its value: by name in a hash table, and by place for walks.
 //
+// **[shared-travels]** A shared lock stays shared when it is renamed, copied, moved, restored or imported. The leader
+// recognizes it by its contents: each field has a deadline, and its value is in the range of the tokens given so far. A
+// command on the hash waits until the tokens of new owners are committed.
+//
 // Thread-safety: none. Ownership: of the locks. A pointer to one is good until it is erased.
 #pragma once
 

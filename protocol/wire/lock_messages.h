@@ -1,6 +1,10 @@
 // The payloads of frames about clients that wait for locks, and the form of replies that carry channel messages
 // (docs/design/locks.md).
 //
+// **[lock-messages]** The messages that a script or transaction on locks publishes are kept with its reply. The router
+// or node that sent the request publishes them before it answers. PUBLISH itself returns 0 there, because the leader
+// knows no subscribers. A node that cannot make a record for the messages replies TIMEOUT.
+//
 // Thread-safety: plain values. Views in decoded messages point into the frame.
 #pragma once
 
