@@ -1,5 +1,10 @@
 // How much of the data is at home, and how much should be (docs/design/growth.md).
 //
+// With an even load, a member would hold the fraction r of all data. The share of the home is 0.8 r, which leaves room
+// to grow. It is at most 1.5 (1 - r), because a member outside the home takes only one copy of each spread key. Nothing
+// is spread for a gain of less than an eighth of the home, or while the home has less than 4 MiB and 1/16 of maxmemory
+// [spread-by-size].
+//
 // Thread-safety: pure functions over the caller's values. Units: bytes of one copy.
 #pragma once
 

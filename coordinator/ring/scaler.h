@@ -1,6 +1,12 @@
 // Decides which nodes enter and leave the ring without an operator [join-together, removal-stands, count-removes]. The
 // workers of a node enter and leave together. See docs/design/scaling.md.
 //
+// A node is added only when all its workers run, and not if an operator has removed one of them. The ordinal is that of
+// the node: `node-3-1` has the ordinal 3 if its heartbeats say that it is a worker, and 1 otherwise. When the number of
+// workers changes, the parent runs the former members with `join no`, so that they do not come back. The leader waits
+// at least three seconds before it adds new workers of a node that is in the ring, so that the parent usually comes
+// first and passes the node's weight on.
+//
 // Volatile: the count comes from this coordinator's own file, and the settings of nodes from their heartbeats. Pure:
 // time is an argument. Thread-safety: none; one owner.
 #pragma once

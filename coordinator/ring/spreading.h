@@ -1,6 +1,9 @@
 // Decides which kinds of keys leave the home, and when (docs/design/growth.md). It asks the head of the home for a
 // census when the ring grows, and again whenever the home has outgrown its share.
 //
+// **[one-head-stays]** The head of the home keeps that role while the target has it in the chain. Another head would
+// get the same load, so the leader changes the order in the target instead.
+//
 // Volatile: a new leader asks for a new census. Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
 

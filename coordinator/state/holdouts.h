@@ -1,5 +1,10 @@
 // The names of the nodes that `join yes` must not add, until an operator has added them [removal-stands].
 //
+// Neither the releases without `join` nor the cluster map that a recovery starts from remember removals. So at an
+// upgrade from such a release and at a recovery, all known nodes without a place count as removed. For the upgrade,
+// this happens at the first log entry of the new release. That is the same entry at every coordinator, whereas their
+// snapshots are from different moments [deterministic-apply].
+//
 // Replicated, pure and deterministic. Thread-safety: none; one owner.
 #pragma once
 
