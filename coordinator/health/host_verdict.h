@@ -1,6 +1,10 @@
 // Chooses the fewest hosts whose absence leaves only good links [fewest-hosts]. That is a smallest vertex cover of the
 // bad links, under the constraint that slots keep their copies.
 //
+// Among equally small choices, the present one stays. Otherwise the host with more silent links goes, then the one with
+// more trouble in the last minute, then one without copies, and then the accused. A link has *trouble* when it is
+// silent, or when a ping on it takes too long.
+//
 // Thread-safety: a pure function over the caller's values.
 #pragma once
 

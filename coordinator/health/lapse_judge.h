@@ -5,6 +5,31 @@
 // While a member is *in doubt*, its lease is prolonged in the leader's book. That is always safe. The node knows
 // nothing of it, so it does not serve, and the writes of its chains wait.
 //
+// When a member in doubt renews its lease, the wait restarts for the others, up to three times kDoubtFor in all. The
+// leader never waits for a process that is known to have exited. That is so after an exit notice. It is also so when
+// the member's link has closed, and either a new process claims its name, or its port refuses a witness while no other
+// witness hears it.
+//
+// **[leader-doubts-itself]** A leader hands its leadership over when, within a minute, leases have expired on two hosts
+// without their witnesses agreeing. A node that has not reached this leader at all counts only while a witness hears
+// it. A node that is still in doubt counts only while another member is fresh. The leader also hands over when most
+// hosts usually wait too long for their grants, and kSlowFactor times as long as for another node.
+//
+// **[quickest-takes-over]** The next leader is the coordinator that has acknowledged the newest log entry first. A
+// healthy leader also hands over when a zone of two hosts is slow, and the leadership must not go into that zone.
+//
+// **[starved-keep-copies]** The cluster is *starved* when most hosts have made three quarters of their witnesses wait
+// too long within the last ten seconds. Silence then says little about one host. So the leader waits kStarvedDoubtFor
+// before it shrinks a chain to one member. It excludes no further host for slowness or for a router, and none for
+// flapping. A new leader has few reports. So it also waits that long when leases have expired on more than three
+// quarters of the hosts, while a node that holds slots is still connected to it. Half of the hosts are enough if two of
+// them have renewed their leases since, which shows that they were only late. After a late renewal, the other nodes may
+// follow for as long as that renewal is fresh.
+//
+// **[late-keeps-second-copy]** The leader also waits kStarvedDoubtFor for a node that a witness still hears, if that
+// witness has waited too long for it. On a slow network, a new leader may have no other evidence, because only the
+// nodes on its own host have reached it.
+//
 // Volatile. Pure: time is an argument. Thread-safety: none; one owner. What the constructor takes is not owned and
 // outlives it.
 #pragma once

@@ -1,6 +1,11 @@
 // The leader's record of leases [lease-grant]: which members were granted one, and when each may be counted as lapsed.
 // Also records members that chains do without for a while although they have a lease [gray-failure].
 //
+// A member is *fresh* for half a lease after its last renewal, so it may miss one heartbeat. It is then *late*, and
+// *silent* after two thirds of a lease. Members that stop together have renewed up to a heartbeat apart, so all of them
+// are silent before the first lease expires. Both limits assume that `heartbeat-ms` is less than a quarter of
+// `lease-ms`. A round trip is *too long* above a quarter of a lease, because a renewal takes two of them.
+//
 // Volatile: a new leader begins with an empty record. Pure: time is an argument, the turn's reading [lease-check].
 // Thread-safety: none; one owner.
 #pragma once
@@ -22,7 +27,7 @@ namespace chainring::coordinator {
 // Whether a change that is under way takes the member out of a chain.
 [[nodiscard]] bool is_being_left(const RingState& ring, MemberId member);
 
-// How recently a member has renewed its lease (docs/design/sick-hosts.md).
+// How recently a member has renewed its lease. The limits are explained above.
 enum class LeaseStanding : uint8_t { fresh, late, silent };
 
 class LeaseBook {

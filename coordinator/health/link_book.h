@@ -1,6 +1,17 @@
 // The leader's evidence about hosts and the links between them (docs/design/sick-hosts.md). It turns accusations and
 // the reports of witnesses into *faults*. A link without a fault is good or unknown. The book excludes nobody.
 //
+// The *usual* time of a link is one that six of the last ten seconds have reached. A host is slow if its usual time at
+// two witnesses exceeds `slow-host-ms`, and kSlowFactor times what they measure for other hosts. A link between two
+// other hosts is slow if its usual time exceeds `slow-host-ms` at both ends, and kSlowFactor times that of one end's
+// other links. A host that is out because it drops large packets does not count as slow too. An accusation of a silent
+// member does not count, because that member may only be paused.
+//
+// **[cut-off-router-named]** A router that misses several hosts is probably cut off itself. The leader ignores its
+// accusation of a node, unless as many routers and hosts miss that node. Excluded hosts do not count. After kDoubtFor,
+// the status names the router in a problem `link_dead`. While another host has bad links to several hosts, a single
+// router has to accuse a node for 3 s. The router may run on that host, where lost packets stall one link at a time.
+//
 // Volatile: the nodes keep their measurements, so a new leader has the evidence within a heartbeat. Pure: time is an
 // argument. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once

@@ -1,6 +1,14 @@
 // Tells whether the load of clients or a move of keys explains why a host is slow [load-is-no-fault]. Excluding such a
 // host would only move the load to the next one.
 //
+// The load explains the slowness in these cases:
+//   - A node spends a quarter of its time on one slot, or the head of the home is overloaded.
+//   - A node carries at least 10 MiB/s, and more than all other nodes together. That may fill its link. The clients of
+//     a router inside it count too.
+//   - One of these held within the last seven seconds, so that its slow pings still count.
+//   - The traffic of clients doubled as the slowness began, and exceeds 1 MiB/s. A move of keys that carries more than
+//     1 MiB is such a surge too.
+//
 // Volatile. Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
 

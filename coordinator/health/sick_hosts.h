@@ -1,6 +1,17 @@
 // Excludes hosts that keep their leases but hold up their chains [gray-failure, sick-host]. It gives the faults of the
 // LinkBook to judge_hosts() once they have lasted long enough, and writes the verdict into the LeaseBook.
 //
+// All nodes of a host leave their chains together. A slow host is well again after ten good seconds. No host returns
+// before its GrowingWaits allow it, unless its copies are needed.
+//
+// **[dead-end-no-evidence]** A link to a node that has lost its lease is no evidence against the other end. If that end
+// was excluded for the link, it returns at once.
+//
+// **[excluded-leader-hands-over]** A leader that excludes its own host for a dead link hands its leadership over,
+// because the barrier may need that link. It does so as soon as the change of the chains is committed, which tells its
+// successor the verdict. It recognizes its host by the address that the nodes announce. The growing wait between
+// handovers applies.
+//
 // Volatile. Pure: time is an argument. Thread-safety: none; one owner. What the constructor takes is not owned and
 // outlives it.
 #pragma once

@@ -9,6 +9,13 @@
 // Earlier records can be put in front of it, for a copy that lacks acknowledged ones [recent-records,
 // copies-outlast-barriers].
 //
+// The backlog of a node may take 1/32 of maxmemory, or kUsualBytesMax without that limit. Keys may be evicted for it,
+// but no write is refused for it. It may also grow to a quarter of the data, within half of the free memory.
+//
+// **[backlog-slides]** Records are *spare* once they were sent to a learner, or if they were read back from a log
+// [recent-records]. The oldest spare records of a slot make room for its new ones. So a backlog that is nearly full
+// when the learner returns lasts until it has caught up.
+//
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Units: bytes.
 #pragma once
 
