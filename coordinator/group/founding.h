@@ -1,6 +1,12 @@
 // Founding of a group of coordinators ([cluster-identity]; docs/design/coordinators.md). Also
 // detects that the group was founded before without this disk.
 //
+// **[founders-choose]** A cluster in which no older program has run has the newest cluster version, whichever
+// coordinator is absent at the first election. The first coordinator that bootstraps has heard from all the others. If
+// they all speak its newest version, it stores that version together with the group. The others take it from that
+// coordinator's probes. If an older program took part, the first leader chooses, and counts an absent coordinator as an
+// older one.
+//
 // Pure: takes probes, returns a decision. Thread-safety: none; one owner.
 #pragma once
 

@@ -2,6 +2,12 @@
 // list of its routers, so nothing else would show that one is missing. The order is forgotten after kKeptFor, because
 // the operator may have given the process up.
 //
+// **[pair-restarts-once]** An order to a node with a router inside, or to that router, stops both. The leader makes the
+// same checks for every role, and then waits for the successors of both. It recognizes the pair because the router
+// derives its incarnation from the node's (peer/inner_router.h). The node begins to leave only when its router has
+// drained, and a new leader knows nothing of the last order. So a router reports that it stops, and no leader counts it
+// as ready.
+//
 // Thread-safety: none; one owner. Times are monotonic. Only the leader's memory has the order.
 #pragma once
 

@@ -1,6 +1,11 @@
 // Collects the problems that the checks find. Every entry of the status is made here, from a row of the table of
 // problems [one-problem-table].
 //
+// **[one-problem-table]** Each kind of problem is one row of a table, with its severity and its meaning. The status,
+// the dashboard, one metric and the reference page follow from the rows, and each severity has an alert. A node reports
+// its own problems in its heartbeats, as pairs of a kind and a figure. The leader skips the kinds that it does not
+// know.
+//
 // Thread-safety: a value type.
 #pragma once
 
