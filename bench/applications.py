@@ -31,7 +31,7 @@ from network import Network
 from processes import Cluster, Server, ShippedHostCluster
 from shipped import chart_megabytes
 from slices import Figures, Rounds, alternate
-from tables import OURS, markdown, number, with_legend
+from tables import OURS, markdown, narrowed, number, with_legend
 from zones import connect, enter_namespaces
 
 BEFORE, SHARDED = "before", OURS + servers.SHARDED
@@ -45,7 +45,8 @@ HEADER = ["application", "workers", "peer", "jobs a second", "peer's jobs a seco
           "CPU time a job, us", "peer's CPU time, us", "CPU ratio", "machine busy", "busy with peer",
           "delays a job", "peer's delays"]
 SHARDED_HEADER = [title + servers.SHARDED for title in ("throughput ratio", "CPU ratio", "delays")]
-QUEUES = "celery", "rq", "bullmq", "laravel-queue"  # These have a table of their own in the manual.
+PAGE_HEADER = ["application", "workers", "jobs a second", "peer's jobs a second", "throughput ratio", SHARDED_HEADER[0]]
+QUEUES = "celery", "rq", "bullmq", "laravel-queue"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -184,15 +185,14 @@ def cells(rounds: Rounds, other: str, round_trip_ms: float) -> Iterator[str]:
 def report(bench: Bench, conditions: str) -> None:
     """Prints each row as soon as it is measured, so that a failure does not lose the earlier ones."""
     options, round_trip_ms, delay_shares = bench.options, bench.round_trip_ms(), []
-    queues, others = list[list[str]](), list[list[str]]()
-    header = HEADER + SHARDED_HEADER
+    header, rows = HEADER + SHARDED_HEADER, []
     print(markdown(header, []), end="", flush=True)
     for name, workers in itertools.product(options.applications or APPLICATIONS, options.workers or WORKERS):
         rounds = bench.measure(APPLICATIONS[name], workers)
         delay_shares += [rounds.median("delay", side.name) for side in bench.sides]
         for other in (side for side in bench.sides if side.name not in (OURS, SHARDED)):
             row = [APPLICATIONS[name].describe(), str(workers), other.name, *cells(rounds, other.name, round_trip_ms)]
-            (queues if name in QUEUES else others).append(row)
+            rows.append(row)
             print(f"| {' | '.join(row)} |", flush=True)
     routers = "a router on the workers' host" if options.local_router else "three routers"
     if options.router_workers > 1:
@@ -204,12 +204,12 @@ def report(bench: Bench, conditions: str) -> None:
         f"A ratio is Chainring's figure divided by the peer's, with its 95 % interval. Chainring has {options.nodes} "
         f"nodes, {routers}, and {'no' if options.no_rules else 'the default'} placement rules. {sharding}Hosts are "
         f"{options.delay_ms:g} ms apart, and a PING without load took {round_trip_ms:.2f} ms. Delaying and delivering "
-        f"the packets took up to {percent(max(delay_shares))} of the machine. *Delays* are the time from one finished "
-        f"job to the next, divided by half the time of that PING. {conditions}")
-    print(with_legend("", legend), end="")
+        f"the packets took up to {percent(max(delay_shares))} of the machine.")
+    delays = "*Delays* are the time from one finished job to the next, divided by half the time of that PING."
+    print(with_legend("", f"{legend} {delays} {conditions}"), end="")
     if options.write:
-        write_parts({"queues": with_legend(markdown(header, queues), legend),
-                     "applications": with_legend(markdown(header, others), legend)})
+        legend = f"The peer is {bench.sides[-1].name} with two replicas. {legend} {conditions}"
+        write_parts({"applications": with_legend(narrowed(header, rows, PAGE_HEADER), legend)})
 
 
 def command_line() -> argparse.ArgumentParser:
@@ -247,8 +247,8 @@ def main() -> None:
     peers = servers.chosen_peers(parser, options)
     if not peers and not options.before:
         parser.error("--peer none needs --before")
-    if options.write and (options.before or options.applications or options.workers):
-        parser.error("--write needs all applications, and takes neither --before nor --workers")
+    if options.write and (options.before or options.applications or options.workers or len(peers) != 1):
+        parser.error("--write needs all applications and exactly one peer, and takes neither --before nor --workers")
     if len({peer.name for peer in peers}) < len(peers):
         parser.error("the peers must differ in their name or version")
     enter_namespaces()

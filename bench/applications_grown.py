@@ -27,7 +27,7 @@ from harness import Client, RedisError, wait_for
 from journal import Failure
 from manual import add_write_option, write_parts
 from processes import Cluster, Server
-from tables import markdown, number, with_legend
+from tables import markdown, narrowed, number, with_legend
 from zones import connect, enter_namespaces
 
 SIZES, LIVE_SIZE = (4, 12), 6
@@ -121,7 +121,7 @@ def idle_shares(bench: Bench) -> dict[str, float]:
 
 
 def compare(bench: Bench) -> tuple[str, str]:
-    """Returns the table and its legend."""
+    """Prints all columns, and returns the table for the manual and its legend."""
     options, rows = bench.options, []
     clusters = [Hosts(bench, nodes) for nodes in (3, *options.nodes)]
     for hosts in clusters[1:]:
@@ -144,8 +144,9 @@ def compare(bench: Bench) -> tuple[str, str]:
         print(f"| {' | '.join(rows[-1])} |", flush=True)
     for hosts in clusters:
         hosts.home()
-    return markdown(header, rows), (
-        f"The other columns are ratios to {three}, with their 95 % intervals. Each library has {options.workers} "
+    titles = [header[0], *(title for title in header if title.endswith(f", {grown[-1]}"))]
+    return narrowed(header, rows, titles), (
+        f"A ratio compares with {three}, and has its 95 % interval. Each library has {options.workers} "
         "workers at the routers that Sentinel names. *Delays* are the time that a worker takes for a job, divided by "
         f"half the time of a PING. Hosts are {options.delay_ms:g} ms apart, and a PING took {round_trip_ms:.2f} ms. "
         "The last column leaves out the CPU time of an idle cluster, which is this share of one core: "

@@ -26,7 +26,7 @@ from journal import Failure
 from manual import add_write_option, write_parts
 from processes import SECRETS
 from slices import Figures, alternate
-from tables import markdown, number, with_legend
+from tables import markdown, narrowed, number, with_legend
 from zones import connect, enter_namespaces
 
 MOVED, RULED = "the cluster that moves the keys", "the cluster that had the rule"
@@ -34,6 +34,8 @@ NODES_MIN = 4  # Where every node holds every key, the cluster suggests `shardin
 BEFORE_SECONDS = 3
 PROBE_PAUSE_SECONDS = 0.01
 MEMORY_SCALE = 4  # No rule is suggested for a queue that takes a large part of a node's memory.
+PAGE_HEADER = ["application", "keys moved", "the command took, s", "slowest request before, ms",
+               "slowest request meanwhile, ms"]
 HEADER = ["application", "suggested rule", "keys moved", "the command took, s", "slowest request before, ms",
           "slowest request meanwhile, ms", "jobs a second before", "meanwhile", "afterwards",
           "ratio to a queue that had the rule"]
@@ -165,11 +167,10 @@ def main() -> None:
         sys.exit(f"bench: {failure}")
     legend = (
         f"Each queue had {options.waiting:,} waiting jobs and {options.workers} workers. No job was lost or ran twice. "
-        f"Chainring has {options.nodes} nodes, and hosts are {options.delay_ms:g} ms apart. The ratio has its 95 % "
-        f"interval. {conditions}")
-    print(with_legend("", legend), end="")
+        f"Chainring has {options.nodes} nodes, and hosts are {options.delay_ms:g} ms apart.")
+    print(with_legend("", f"{legend} The ratio has its 95 % interval. {conditions}"), end="")
     if options.write:
-        write_parts({"moving a queue": with_legend(markdown(HEADER, rows), legend)})
+        write_parts({"moving a queue": with_legend(narrowed(HEADER, rows, PAGE_HEADER), f"{legend} {conditions}")})
 
 
 if __name__ == "__main__":

@@ -207,7 +207,7 @@ def summary_table(peers: Sequence[Peer], options: argparse.Namespace) -> tuple[s
 # Each function returns a table and its legend.
 TABLES = {"resident": resident_table, "bytes": bytes_table, "copies": cache_costs.copies_table,
           "cpu": cache_costs.cpu_table, "kept": cache_costs.kept_table, "summary": summary_table}
-PARTS = {"resident": "resident", "copies": "compression", "cpu": "eviction", "kept": "kept keys", "summary": "memory"}
+PARTS = {"resident": "resident", "summary": "memory"}
 
 
 def main() -> None:

@@ -23,7 +23,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 import servers
 from everyday import EVERYDAY, with_few_keys
 from generator import Generator, Load, prepare
-from manual import add_write_option, write_parts
 from servers import Peer, Server
 from tables import markdown, number, with_legend
 
@@ -216,12 +215,9 @@ def main() -> None:
     parser.add_argument("--router-inside", dest="inside", action="store_true",
                         help="run the router inside a node, and count it with the nodes")
     parser.add_argument("--keep", metavar="DIR", type=pathlib.Path, help="keep the profiles for callgrind_annotate")
-    add_write_option(parser)
     servers.add_peer_option(parser, "redis")
     options = parser.parse_args()
     loads, peers = chosen_loads(parser, options), servers.chosen_peers(parser, options)
-    if options.write and len(set(options.nodes or ())) < 2:
-        parser.error("--write needs several sizes of the cluster; repeat --nodes")
     enter_private_network()
     passes = options.only or PASSES
     exception = "Instructions are always counted with `io-uring no`. " if "instructions" in passes else ""
@@ -245,8 +241,6 @@ def main() -> None:
     order = list(loads)
     table = markdown(header, [[*row, *rows[row]] for row in sorted(rows, key=lambda row: order.index(row[0]))])
     print(with_legend(table, legend), end="")
-    if options.write:
-        write_parts({"counts": with_legend(table, legend)})
 
 
 if __name__ == "__main__":

@@ -41,7 +41,7 @@ class Table:
         release = re.search(rf"{OURS}\s(\d+\.\d+\.\d+)", text)
         if not release:
             raise ValueError(f"the table '{name}' names no release")
-        self.name, self.release = name, release[1]
+        self.name, self.release, self.text = name, release[1], text
         self.header, _, *rows = ([cell.strip() for cell in line[1:-1].split("|")]
                                  for line in text.splitlines() if line.startswith("|"))
         self.rows = [dict(zip(self.header, row, strict=True)) for row in rows]
@@ -52,6 +52,13 @@ class Table:
             if all(map(re.fullmatch, patterns, row.values())):
                 return row
         raise ValueError(f"the table '{self.name}' has no row '{', '.join(patterns)}'")
+
+    def peer(self) -> str:
+        """The first release of Redis or Valkey that the part names."""
+        found = re.search(r"(Redis|Valkey)\s(\d+\.\d+\.\d+)", self.text)
+        if not found:
+            raise ValueError(f"the table '{self.name}' names no peer")
+        return f"{found[1]} {found[2]}"
 
     def column(self, pattern: str) -> str:
         for title in self.header:
@@ -99,28 +106,37 @@ def overview_rows(page: str) -> Iterator[list[str]]:
 
     table = Table(page, "requests")
     for title, key in ("replicated SET of 64 B", "SET of 64 B with a TTL"), ("GET of 64 B", "GET of 64 B"):
-        row = table.row(f"three copies, {key}")
+        row = table.row(key)
         ratio = figure(row["throughput ratio"])
-        yield [title, f"{row['requests a second']}/s", f"{ratio} times {product(row['peer'])}",
+        yield [title, f"{row['requests a second']}/s", f"{ratio} times {table.peer()}",
                verdict(value(ratio) - 1), "yes (3)", table.release]
 
-    for title, name, key in (("cache jobs, django-redis", "applications", r"django-redis \S+"),
-                             ("queue jobs, Celery", "queues", r"Celery \S+")):
-        table = Table(page, name)
+    table = Table(page, "home")
+    ratio = figure(table.row("GET of 64 B")[table.column("four, spread")])
+    yield ["CPU time of a GET, four hosts", "spread keys", f"{ratio} times {table.peer()}", verdict(1 - value(ratio)),
+           "no (4)", table.release]
+
+    table = Table(page, "always")
+    rate = table.column("writes a second, .*")
+    ours, theirs = (table.row(server)[rate] for server in (f"{OURS}, always", ".* WAITAOF"))
+    yield ["durable writes, 50 clients", *beside(ours, table.peer(), theirs, "/s"), "yes (5)", table.release]
+
+    table = Table(page, "applications")
+    for title, key in ("cache jobs, django-redis", r"django-redis \S+"), ("queue jobs, Celery", r"Celery \S+"):
         row = table.row(key, "1")
-        yield [title, *beside(row["jobs a second"], row["peer"], row["peer's jobs a second"], "/s"), "no (4)",
+        yield [title, *beside(row["jobs a second"], table.peer(), row["peer's jobs a second"], "/s"), "no (6)",
                table.release]
 
     table = Table(page, "memory")
     for title, key in ("memory, compressible cache", "real values"), ("memory, random bytes", ".* do not compress"):
         row = table.row(f"three copies of a full cache of {key}, MB")
-        yield [title, *beside(row[OURS], row["peer"], row["one process of the peer"], " MB"), "no (5)", table.release]
+        yield [title, *beside(row[OURS], row["peer"], row["one process of the peer"], " MB"), "no (7)", table.release]
 
 
 def overview(page: str) -> str:
     """The README's table. Each of its figures is a cell of `page`."""
     header = ["measurement", OURS, "beside a peer", "result", "equal work", "release"]
-    libraries = [row for name in ("queues", "applications") for row in Table(page, name).rows]
+    libraries = Table(page, "applications").rows
 
     def span(column: str) -> str:
         ratios = [value(row[column]) for row in libraries]

@@ -13,7 +13,6 @@ from concurrent.futures import ThreadPoolExecutor
 
 import servers
 from generator import Load, fill, send
-from manual import add_write_option, write_parts
 from servers import Server
 from tables import markdown, number, with_legend
 
@@ -109,7 +108,6 @@ def main() -> None:
     parser.add_argument("cases", nargs="*", metavar="CASE", help=f"{', '.join(CASES)} (default: all)")
     parser.add_argument("--keys", type=servers.positive, default=1_000_000,
                         help="a full cache holds about as many (default: %(default)s)")
-    add_write_option(parser)
     options = parser.parse_intermixed_args()
     if unknown := [case for case in options.cases if case not in CASES]:
         parser.error(f"there is no case '{unknown[0]}'; the cases are {', '.join(CASES)}")
@@ -117,15 +115,11 @@ def main() -> None:
     legend = (f"Values have {VALUE_BYTES} bytes. CPU time is that of all processes, and includes their heartbeats and "
               f"the requests of the checking client. The SET was measured before the keys were spread, in batches of "
               f"{Load.batch}. {servers.conditions([])}")
-    rows = []
     print(markdown(HEADER, []), end="", flush=True)
     for case in options.cases or CASES:
         for row in measure(case, options.keys):
-            rows.append(row)
             print(f"| {' | '.join(row)} |", flush=True)
     print(with_legend("", legend), end="")
-    if options.write:
-        write_parts({"switching": with_legend(markdown(HEADER, rows), legend)})
 
 
 if __name__ == "__main__":

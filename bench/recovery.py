@@ -21,7 +21,7 @@ import servers
 from persistence import MIN_SIZE, NEVER
 from servers import Peer, PeerServer
 from slices import Figures, Ratio
-from tables import markdown, number, with_legend
+from tables import markdown, narrowed, number, with_legend
 
 from caches import NODES, figures  # servers.py has put these on the path
 from harness import BINARY, Client, RedisError, wait_for
@@ -35,6 +35,7 @@ STEPS_BEFORE = 150  # A killed node should have writes that it has not synced.
 EVICTED_SHARE = 0.05  # A cache counts as full when it has evicted this share of its documents.
 GRACEFUL, KILLED, EMPTY = "a node restarts gracefully", "a killed node restarts", "an empty node is filled"
 SERVING, COPIES = "all nodes crash, until they serve", "all nodes crash, until three copies"
+PAGE_HEADER = ["data", "event", "seconds", "CPU seconds of the busiest node", "longest wait, s", "errors"]
 HEADER = ("data", "event", "seconds", "over the peer's", "CPU seconds of the busiest node", "over the peer's CPU",
           "sent, % of the data", "longest wait, s", "errors")
 
@@ -211,14 +212,15 @@ def main() -> None:
         for size, evicts in plan:
             trials.append(measure(peers[0], options, size, evicts))
     finally:  # A trial that fails does not cost the results of the earlier ones.
-        table = with_legend(markdown(HEADER, [row for one in trials for row in one.rows(peers[0].name)]), conditions)
-        print(table)
+        rows = [row for one in trials for row in one.rows(peers[0].name)]
+        print(with_legend(markdown(HEADER, rows), conditions))
     if len(sizes) > 1:
         large = trials[len(sizes) - 1]
         rates = with_legend(times_for_each_gb(large, trials), f"The seconds are those with {large.title}. The CPU "
                             f"seconds are those of the busiest node. {conditions}")
         print(rates)
         if options.write:
+            table = with_legend(narrowed(HEADER, rows, PAGE_HEADER), conditions)
             manual.write_parts({"recovery": table}, sizing={"recovery for each GB": rates})
 
 

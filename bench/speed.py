@@ -18,6 +18,8 @@ Each everyday load is also a part of its own:
 
 {everyday}
 
+With --write, all default parts run, but only in the layout of `chainring host`, which is what the manual shows.
+
 The top of bench/run.sh lists the other benchmarks.
 """
 
@@ -106,7 +108,7 @@ def sides_of(layout: Layout, peers: Sequence[Peer], options: argparse.Namespace)
             yield Chainring(layout.nodes, *ring, *router, name=name, program=program)
         if program and name != TWIN and not options.io_uring:
             yield Chainring(layout.nodes, "--io-uring", "no", *router, name=name + NO_URING, program=program)
-    if inside:
+    if inside and not options.write:
         yield Chainring(layout.nodes, *ring, *inside, name=OURS + SHARDED)
         yield Chainring(layout.nodes, *ring, name=OURS + APART)
     yield from (Replicated(peer, layout.replicas) if layout.replicas else peer for peer in peers)
@@ -161,17 +163,31 @@ def table(results: Sequence[tuple[Row, Rounds]], others: Sequence[str], variants
     return markdown(["load", "requests a second", "CPU time a request, us", "peer", *titles, "noise"], lines)
 
 
-def legend(results: Sequence[tuple[Row, Rounds]], conditions: str) -> str:
+def describe_ratios(results: Sequence[tuple[Row, Rounds]]) -> str:
     noisy = sum(rounds.noise(OURS, TWIN) > TOLERANCE for _, rounds in results)
     limit = f"{100 * TOLERANCE:.0f} %"
     verdict = (f"**The time ran out before the noise was within {limit} for {noisy} of {len(results)} loads.**"
                if noisy else f"It is within {limit} for all loads.")
     return (
+        "A ratio is Chainring's figure divided by the peer's, with its 95 % interval. CPU time is that of all server "
+        f"processes. *Noise* is how far from 1 the intervals reach when Chainring is compared with itself. {verdict}")
+
+
+def legend(results: Sequence[tuple[Row, Rounds]], conditions: str) -> str:
+    return (
         "Three copies run as under `chainring host`, with `sharding no` and the router inside a node, unless the "
         "column says otherwise. Where the peer has replicas, all servers of both sides have `appendonly yes`. "
-        "A ratio is Chainring's figure divided by the peer's, with its 95 % interval. CPU time is that of all server "
-        f"processes. *Noise* is how far from 1 the intervals reach when Chainring is compared with itself. {verdict} "
-        f"{conditions}")
+        f"{describe_ratios(results)} {conditions}")
+
+
+def page_part(results: Sequence[tuple[Row, Rounds]], peer: str, conditions: str) -> str:
+    lines = [[row.name if row.layout == COPIES else str(row), number(rounds.median("rate", OURS)),
+              *(str(rounds.ratio(figure, OURS, peer)) for figure in ("rate", "cpu"))] for row, rounds in results]
+    return with_legend(
+        markdown(["load", "requests a second", "throughput ratio", "CPU ratio"], lines),
+        f"Chainring has three copies, with `sharding no` and the router inside a node. The peer is {peer} with two "
+        "replicas and `WAIT 2`. All servers have `appendonly yes`. A lone node is compared with one process of the "
+        f"peer, and neither has a log. {describe_ratios(results)} {conditions}")
 
 
 def main() -> None:
@@ -182,7 +198,8 @@ def main() -> None:
     parser.add_argument("--seconds", type=servers.positive,
                         help="the time limit for all parts, without starting and filling "
                              f"(default: {SECONDS_PER_ROW} for each load, and at least {SECONDS_MIN})")
-    parser.add_argument("--io-uring", choices=("yes", "no"), help="measure only with or without it (default: both)")
+    parser.add_argument("--io-uring", choices=("yes", "no"),
+                        help="measure only with or without it (default: both, or yes with --write)")
     parser.add_argument("--before", metavar="PROGRAM", help="also compare with this chainring program")
     add_write_option(parser)
     servers.add_peer_option(parser, "redis")
@@ -198,18 +215,22 @@ def main() -> None:
     if len(set(others)) < len(others):
         parser.error("the peers must differ in their name or version")
     parts = options.parts or DEFAULT_PARTS
-    if options.write and (options.before or not peers or not set(parts) >= set(DEFAULT_PARTS)):
-        parser.error("--write needs a peer and all default parts, and does not take --before")
+    if options.write and (options.before or options.parts or len(peers) != 1):
+        parser.error("--write needs exactly one peer, and takes neither parts nor --before")
+    if options.write:
+        options.io_uring = options.io_uring or "yes"
 
     conditions = (f"Measured{NO_URING if options.io_uring == 'no' else ''} on {servers.describe(peers)}. "
                   + servers.describe_build())
     rows = [row for part in parts for row in PARTS[part]]
     results = list(zip(rows, measure(rows, peers, options), strict=True))
-    text = table(results, others or [TWIN], ["", SHARDED, APART] + ([] if options.io_uring else [NO_URING]))
-    text = with_legend(text, legend(results, conditions))
-    print(text, end="")
     if options.write:
+        text = page_part(results, peers[0].name, conditions)
+        print(text, end="")
         write_parts({"requests": text})
+    else:
+        text = table(results, others or [TWIN], ["", SHARDED, APART] + ([] if options.io_uring else [NO_URING]))
+        print(with_legend(text, legend(results, conditions)), end="")
 
 
 if __name__ == "__main__":

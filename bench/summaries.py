@@ -59,12 +59,9 @@ def failures(results: Results, conditions: str) -> dict[str, str]:
 
 
 def resharding(results: Results, conditions: str) -> dict[str, str]:
-    header = ["system", "load", "duration, s", "writes/s before", "meanwhile", "after", "rate kept", "p99 before, ms",
-              "p99 meanwhile, ms", "longest pause, ms"]
-    rows = [[side_name(system, way), load, middle(row["seconds"], 1),
-             *(middle(row[rate]) for rate in ("steady", "writes", "later")),
-             ratio(row, "writes", min, "steady", "later"),
-             *(milliseconds(statistics.median(row[time])) for time in ("steady_p99", "p99", "gap"))]
+    header = ["system", "load", "duration, s", "rate kept", "p99 meanwhile, ms", "longest pause, ms"]
+    rows = [[side_name(system, way), load, middle(row["seconds"], 1), ratio(row, "writes", min, "steady", "later"),
+             *(milliseconds(statistics.median(row[time])) for time in ("p99", "gap"))]
             for (system, way, load, move), row in results.rows.items() if move == MOVE]
     return {"resharding": with_legend(markdown(header, rows), conditions)}
 

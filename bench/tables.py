@@ -19,6 +19,11 @@ def markdown(header: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     return "".join(f"| {' | '.join(row)} |\n" for row in [header, ["---"] * len(header), *rows])
 
 
+def narrowed(header: Sequence[str], rows: Sequence[Sequence[str]], titles: Sequence[str]) -> str:
+    """A table with only the columns that have these titles."""
+    return markdown(titles, [[row[header.index(title)] for title in titles] for row in rows])
+
+
 def aligned(header: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
     """A table whose columns also line up in plain text."""
     widths = [max(map(len, column)) for column in zip(header, *rows)]

@@ -20,6 +20,7 @@ import manual
 from manual import Table, replace_parts
 from results import Results
 from rounds import FAILURES, MOVES, OF_BOTH
+from slices import Rounds
 from tables import OURS, Comparison, number
 
 ROW = ("GET",)
@@ -92,7 +93,7 @@ class Writers(unittest.TestCase):
             self.patch(f"manual.{name}", new=pathlib.Path(shutil.copy(getattr(manual, name), folder)))
         self.patch("sys.path", new=sys.path + [str(manual.ROOT / "tests" / name) for name in ("cluster", "torture")])
         self.enterContext(mock.patch.dict(os.environ, CHAINRING_BINARY="unused"))
-        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        self.output = self.enterContext(contextlib.redirect_stdout(io.StringIO()))
         self.enterContext(contextlib.redirect_stderr(io.StringIO()))
         self.patch("servers.describe", return_value="a machine; Chainring 9.9.9")
         self.patch("servers.chosen_peers", return_value=[PEER])
@@ -100,11 +101,11 @@ class Writers(unittest.TestCase):
     def patch(self, name, **how):
         return self.enterContext(mock.patch(name, **how))
 
-    def run_bench(self, script, words, *stubs, **results):
+    def run_bench(self, script, words, *stubs, write=True, **results):
         """The names in `stubs` do nothing in the script, and those in `results` return the given value."""
         for name, result in (dict.fromkeys(stubs, mock.DEFAULT) | results).items():
             self.patch(f"{script}.{name}", return_value=result)
-        self.patch("sys.argv", new=[script, *words.split(), "--write"])
+        self.patch("sys.argv", new=[script, *words.split(), *["--write"] * write])
         importlib.import_module(script).main()
 
     @contextlib.contextmanager
@@ -130,8 +131,7 @@ class Writers(unittest.TestCase):
         self.assertEqual(cells("pauses", "node killed"), ["200 (300)", "600 (900)"])
         self.assertEqual(cells("pauses", "leading coordinator killed"), ["100", ""])
         self.assertEqual(cells("losses", ".* error"), ["20", "20"])
-        self.assertEqual(cells("resharding", "Chainring, router", "100 %"),
-                         ["2.0", "900", "400", "800", "0.50", "1.0", "2.0", "3.0"])
+        self.assertEqual(cells("resharding", "Chainring, router", "100 %"), ["2.0", "0.50", "2.0", "3.0"])
         self.assertRegex(read(manual.README), r"lost in failovers +. 0 +. Valkey 7.7.7: 20 +. wins .* 9.9.9")
 
     def test_a_failover_that_ended_early_is_not_written(self):
@@ -163,17 +163,46 @@ class Writers(unittest.TestCase):
             return importlib.import_module("recovery").Trial(f"{megabytes} MB", megabytes, loads, {"restart": [event]})
         self.patch("recovery.measure", new=measure)
         self.run_bench("recovery", "--cache-megabytes 1000", "enter_private_network", "os")
-        self.assertEqual(cells("recovery", "500 MB", "restart"),
-                         ["12.0", "2.50 (2.00 to 3.00)", "6.00", "2.00 (2.00 to 2.00)", "1.00", "2.00", "0"])
+        self.assertEqual(cells("recovery", "500 MB", "restart"), ["12.0", "6.00", "2.00", "0"])
+        self.assertIn("| 2.50 (2.00 to 3.00) | 6.00 | 2.00 (2.00 to 2.00) | 1.00 |", self.output.getvalue())
         self.assertIn("| restart | 13.5 | 12.0 | 3.0 | 6.0 |", read(manual.SIZING))
 
     def test_a_move_of_queues_is_written(self):
         self.run_bench("applications_move", "", "enter_namespaces", "Bench", measure=list("abcdefghij"))
-        self.assertEqual(cells("moving a queue", "a"), list("bcdefghij"))
+        self.assertEqual(cells("moving a queue", "a"), list("cdef"))
 
-    def test_a_switch_of_sharding_is_written(self):
-        self.run_bench("move_keys", "", "enter_private_network", measure=[list("abcdefghi")])
-        self.assertEqual(cells("switching", "a"), list("bcdefghi"))
+    def test_a_switch_of_sharding_is_printed(self):
+        self.run_bench("move_keys", "", "enter_private_network", write=False, measure=[list("abcdefghi")])
+        self.assertIn("| a | b | c | d | e | f | g | h | i |", self.output.getvalue())
+
+    def run_speed(self, write):
+        """Returns the names of the sides of each layout."""
+        started = []
+
+        def running(sides, *_):
+            started.append([side.name for side in sides])
+            server = mock.MagicMock(keys=lambda: 0, processes=[mock.Mock(info=lambda _: 1)])
+            return contextlib.nullcontext(dict.fromkeys(started[-1], server))
+
+        def alternate(sides, *_):
+            return Rounds(6 * [{name: {"rate": 400, "cpu": 1} if name == PEER.name else {"rate": 200, "cpu": 4}
+                                for name in sides}])
+
+        self.patch("servers.running", new=running)
+        self.patch("speed.alternate", new=alternate)
+        self.patch("speed.Replicated", return_value=PEER)
+        self.run_bench("speed", "", "enter_private_network", "require_io_uring", "Generator", "prepare", write=write)
+        return started
+
+    def test_requests_are_written_after_measuring_only_the_layout_of_host(self):
+        self.assertEqual(self.run_speed(write=True), 3 * [[OURS, "the same program", PEER.name]])
+        for load in "GET of 64 B", "a lone node, SET into a full cache, .*":
+            self.assertEqual(cells("requests", load), ["200", "0.50 (0.50 to 0.50)", "4.00 (4.00 to 4.00)"])
+        self.assertRegex(read(manual.README), r"GET of 64 B +. 200/s +. 0.50 times Valkey 7.7.7 +. loses .* 9.9.9")
+
+    def test_the_other_layouts_are_printed(self):
+        self.run_speed(write=False)
+        self.assertIn("| CPU ratio with sharding and a separate router |", self.output.getvalue())
 
     def test_applications_are_written_with_and_without_sharding(self):
         applications = importlib.import_module("applications")
@@ -184,8 +213,9 @@ class Writers(unittest.TestCase):
             options=applications.command_line().parse_args(["--write"]), programs=rates, round_trip_ms=lambda: 1,
             sides=[applications.Side(name, (), ()) for name in rates],
             measure=lambda *_: applications.Rounds(6 * [figures])), "Chainring 9.9.9")
-        self.assertEqual(cells("applications", "Keyv 1", "1")[-5:],
-                         ["10.0", "5.00", "0.25 (0.25 to 0.25)", "4.00 (4.00 to 4.00)", "20.0"])
+        self.assertEqual(cells("applications", "Keyv 1", "1"),
+                         ["200", "400", "0.50 (0.50 to 0.50)", "0.25 (0.25 to 0.25)"])
+        self.assertIn("| 10.0 | 5.00 | 0.25 (0.25 to 0.25) | 4.00 (4.00 to 4.00) | 20.0 |", self.output.getvalue())
 
     def test_applications_on_more_hosts_are_written_as_ratios_to_three(self):
         applications = importlib.import_module("applications")
@@ -198,8 +228,7 @@ class Writers(unittest.TestCase):
                    new=lambda _, nodes: mock.Mock(side=lambda: applications.Side(f"{nodes} hosts", (), ())))
         self.patch("crew.Application.describe", new=lambda application: application.title.format("1"))
         self.run_bench("applications_grown", "", "enter_namespaces", idle_shares={"3 hosts": 0.1, "12 hosts": 0.2})
-        self.assertEqual(list(map(manual.figure, cells("grown", "Keyv 1"))),
-                         ["3.00", "1.33", "4.00", "1.33", "4.00", "2.00"])
+        self.assertEqual(list(map(manual.figure, cells("grown", "Keyv 1"))), ["4.00", "4.00", "2.00"])
 
     def test_pipelines_are_written(self):
         self.patch("pipe.Bench.clients_at")
@@ -208,12 +237,12 @@ class Writers(unittest.TestCase):
         self.run_bench("pipe", "", "enter_namespaces", "apart", Network=mock.Mock(hosts=range(9)), alternate=rounds)
         self.assertEqual(cells("pipelines", "those GETs a second"), ["7.00", "7.00", "1.00"])
 
-    def test_counts_are_written(self):
+    def test_counts_are_printed(self):
         self.patch("servers.chosen_peers", return_value=[])
         side = self.patch("count.Processes").return_value.__enter__.return_value
         side.count.side_effect = [[(("get", f"{nodes} nodes"), nodes)] for nodes in (3, 6)]
-        self.run_bench("count", "get --nodes 3 --nodes 6 --only packets", "enter_private_network")
-        self.assertEqual(cells("counts", "get", "6 nodes"), ["6.00"])
+        self.run_bench("count", "get --nodes 3 --nodes 6 --only packets", "enter_private_network", write=False)
+        self.assertIn("| get | 6 nodes | 6.00 |", self.output.getvalue())
 
     def test_the_tables_of_a_full_cache_are_written(self):
         costs = importlib.import_module("cache_costs")
@@ -227,9 +256,8 @@ class Writers(unittest.TestCase):
         self.run_bench("cache", "resident bytes copies cpu kept summary --cache-mb 1", "enter_private_network",
                        resident_row=list("abcdefgh"), bytes_per_key=(80, 70))
         self.assertEqual(cells("resident", "a"), list("bcdefgh"))
-        self.assertEqual(cells("compression", "mixed")[-3:], ["3", "2", "1.50 (2.00)"])
-        self.assertEqual(cells("eviction", "300"), ["2.00", "4.00"])
-        self.assertEqual(cells("kept keys", "50 %")[-2:], ["61.0 %", "-1.0"])
+        for printed in "| 3 | 2 | 1.50 (2.00) |", "| 300 | 2.00 | 4.00 |", "| 61.0 % | -1.0 |":
+            self.assertIn(printed, self.output.getvalue())
         self.assertRegex(read(manual.README), r"4.00 MB +. Valkey 7.7.7: 2.00 MB +. loses .* 9.9.9")
 
 
