@@ -1,5 +1,9 @@
 // Offers reads to the node in this router's process, which answers at once or declines [local-read, local-order].
 //
+// **[local-order]** The router offers no read while its client has an unanswered request in one of the slots, or an
+// unanswered joint read. A transaction is offered only when all earlier requests of its client are answered. A slot is
+// left out while its gate is closed, or it has a write with an unknown outcome.
+//
 // Limits: those of protocol/wire/joint_read.h.
 // Thread-safety: none. What the constructor gets is not owned and outlives it. It need not be constructed yet.
 #pragma once

@@ -1,7 +1,13 @@
 // A node and a router that share one process and one event loop (docs/design/router-inside.md).
 //
-// The pair gives both roles their turns [node-turns-first], and stops the router before the node [router-drains-first].
-// When one role finishes by itself, the pair stops the other. Metrics and the status are asked of each role.
+// **[node-turns-first]** An iteration reads the sockets and the clock. It then runs the node, even without events, so
+// that the node judges its lease by that clock [lease-check]. The router follows, and takes the frames of its node
+// first. Each role runs once more if their link has input for it.
+//
+// **[router-drains-first]** A graceful stop drains the router, and then stops the node. When one role finishes by
+// itself, its ports and connections close at once, and the other role stops gracefully.
+//
+// Metrics and the status are asked of each role.
 //
 // Thread-safety: none; all calls come from the event loop. Ownership: it owns both roles. The Transport is not owned
 // and outlives it.

@@ -51,7 +51,8 @@ enum class RulesStep : uint8_t {
   move,
 };
 
-// [move-needs-consent]
+// **[move-needs-consent]** `chainring rules` sends MOVE only with --move, or after a confirmation at a terminal.
+// Elsewhere it shows the plan and sends the plain request, so a script that relies on the refusal still gets it.
 [[nodiscard]] RulesStep next_rules_step(const RulesPlan& plan, MoveConsent consent);
 
 }  // namespace chainring::cli

@@ -1,6 +1,9 @@
-// The Raft locks that clients cache (CLIENT TRACKING), and the links on which their next change is reported
-// [locks-tracked]. Reads and changes are noted in the order in which the leader runs them. A process with BCAST clients
-// is told of all changes of the locks with their prefixes.
+// The Raft locks that clients cache (CLIENT TRACKING), and the links on which their next change is reported. Reads and
+// changes are noted in the order in which the leader runs them.
+//
+// **[locks-tracked]** The leader tracks the locks that a read or a script names, and reports their next change or their
+// expiry when it is committed. A process with BCAST clients is told of all changes of the locks with their prefixes.
+// Clients are told to discard these locks when the leader steps down, or the link to it breaks.
 //
 // Volatile. Thread-safety: none; one owner. The context is not owned and outlives it. Limits: when the locks take more
 // than kBytesMax or the budget allows, some are reported as if they had changed.

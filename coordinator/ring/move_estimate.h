@@ -1,4 +1,8 @@
-// Adds up the members' counts for a move of keys, and judges whether the move fits [move-fits].
+// Adds up the members' counts for a move of keys, and judges whether the move fits.
+//
+// **[move-fits]** The leader refuses a move that would give a node more bytes than it has free. A node may also evict a
+// quarter of its evictable bytes, and the plan then says so. The leader refuses a key that is larger than a quarter of
+// the memory for transactions. Once the move has begun, maxmemory refuses none of its steps.
 //
 // Thread-safety: a pure function.
 #pragma once

@@ -1,9 +1,9 @@
-// Sends an op that cannot be cut, such as one with a single long element or message, in short ops [long-elements].
+// Sends an op that cannot be cut, such as one with a single long element or message, in short ops.
 //
-// Ordinary string ops write the payload into a note of the slot, piece by piece. A last short op (OpCode::staged)
-// removes the note and runs the original op with its text. Values share that text instead of copying it
-// (engine/long_texts.h). Because the note is a string, it is replicated, copied and saved like any other, and a new
-// head can continue where the old one stopped.
+// **[long-elements]** Ordinary string ops write the payload into a note of the slot, piece by piece. A last short op
+// (OpCode::staged) removes the note and runs the original op with its text. Values share that text instead of copying
+// it (engine/long_texts.h). Because the note is a string, it is replicated, copied and saved like any other, and a new
+// head can continue where the old one stopped. A slot that is copied to a new member stages such ops in the same way.
 //
 // Thread-safety: pure functions. Lifetime: that of the views.
 #pragma once

@@ -1,4 +1,5 @@
-// KEYS and RANDOMKEY walk a large slot in pages, between which the head serves other requests [paged-keys].
+// **[paged-keys]** KEYS and RANDOMKEY walk a large slot in pages, between which the head serves other requests.
+// RANDOMKEY needs pages only when it meets nothing but expired keys. Each page has its own request-timeout-ms.
 //
 // A request names a position in its first slot (ExecContext::page). If the page ends within that slot, the reply begins
 // with an integer, which is the next position. Such a reply covers no slot completely. Positions are those of SCAN, so

@@ -1,5 +1,9 @@
 // What is asked of a script's text before it goes into a catalogue; and loading the text of function libraries.
 //
+// **[scripts-apart]** A script leaves nothing in its interpreter that a script of a limited user can see or run, unless
+// both are of the same user. Nor can a limited user leave anything for others. The globals are read-only, and each
+// limited user has the variables of a function library to itself.
+//
 // Thread-safety: check_script() and load_library() are pure functions. They compile and run in a Lua state of their
 // own, know no keys, and take some 100 us, at most some milliseconds.
 #pragma once

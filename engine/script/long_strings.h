@@ -1,4 +1,7 @@
-// Makes Lua hash all bytes of a string [whole-strings-hashed].
+// Makes Lua hash all bytes of a string.
+//
+// **[whole-strings-hashed]** Scripts hash all bytes of each string, so similar values take linear time. Hashing and
+// comparing count as work, so the script yields meanwhile.
 //
 // Lua 5.1 interns every string, and hashes at most 31 of its bytes. Texts that differ only in an id then share one hash
 // chain, so a script needs quadratic time for them, and does not yield meanwhile. All strings come from Lua's function

@@ -1,6 +1,10 @@
-// Computes the results of BITOP. A long result does not travel down the chain: each member computes it from its own
-// copies of the sources [combined-everywhere]. COPY of a long string is the union of one source. A dense result of
-// PFMERGE takes the same way.
+// Computes the results of BITOP. COPY of a long string is the union of one source. A dense result of PFMERGE takes the
+// same way.
+//
+// **[combined-everywhere]** A long result does not travel down the chain. Each op names a range and up to 16 source
+// keys of the slot, and every member computes that range itself. An unfinished copy of the slot may lack the sources,
+// so it gets the bytes. The head sends the bytes too while stream-backlog is on, because followers cannot run such an
+// op.
 //
 // Thread-safety: none.
 #pragma once

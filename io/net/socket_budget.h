@@ -1,5 +1,13 @@
 // Decides how large the socket buffers may be, from the bytes that are really queued in them [socket-budget].
 //
+// Up to half of the budget, the kernel tunes all buffers. Beyond that, and until a quarter is reached again, busy and
+// new clients share the rest equally. A buffer then shrinks only as far as its announced window allows, so no packet is
+// lost. Beyond 1.5 budgets, clients get their share at once, and the kernel drops what exceeds it. Links lose nothing.
+//
+// A sender doubles its pause after each dropped packet, so thousands of senders can take minutes to recover. So when
+// the usual buffers of all connections would fill half of the budget, further connections begin with a window of about
+// 2 KiB. The kernel widens it during their first long request, which takes a few more round trips.
+//
 // Thread-safety: none; belongs to one Network. It makes no system calls. Units: bytes.
 #pragma once
 
@@ -15,7 +23,8 @@ namespace chainring::io {
 inline constexpr size_t kSocketBufferBytesMin = 4096;
 // Linux gives a new TCP socket a receive buffer of this size.
 inline constexpr size_t kUsualBufferBytes = size_t{128} << 10;
-// The kernel takes no further output of a link while it has so much to send [short-send-queue].
+// **[short-send-queue]** The kernel takes no further output of a link while it has so much to send. The rest waits in
+// the process, which can therefore send urgent frames first. Bytes that are sent and not yet acknowledged do not count.
 inline constexpr size_t kKernelUnsentBytesMax = size_t{128} << 10;
 
 // What the budget knows about one connection.

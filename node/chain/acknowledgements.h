@@ -1,8 +1,12 @@
 // What a member tells the members before it: which records are committed [chain-prefix], which writes the tail could
 // not answer [head-owes], and whether it is short of memory [memory-backpressure].
 //
-// A batch of records is acknowledged as a whole, by its number [batch-acks]. A single slot is acknowledged when
-// somebody waits for it, when there is more to say about it, or when its batch was split.
+// **[batch-acks]** A batch of records is acknowledged as a whole, by its number. A single slot is acknowledged when
+// somebody waits for it, when there is more to say about it, or when its batch was split. A batch is split when the
+// member drops one of its records, or when the cluster map changes before all are committed. So a slow chain never
+// delays a reply in another chain. A batch has only records of chains in which its sender has the same position. Its
+// acknowledgement therefore depends only on batches further down their chains, and no circle of batches can wait for
+// itself.
 //
 // An acknowledgement waits for kWait and then for the next turn, up to kWait more, so that one message serves many
 // records. Were kWait the end, each turn would wait for it: under load a short wait costs more processor time than the

@@ -3,6 +3,10 @@
 //
 // A message travels in a record, and Deliveries sends it when that is committed [messages-kept].
 //
+// **[messages-in-line]** With a home, a message goes through that slot, and leaves the router without waiting for the
+// writes to it. The head answers the message when those writes are committed, and confirms no later subscription before
+// that. So a subscriber that has missed the message finds the writes.
+//
 // Thread-safety: none; one owner. What the constructor gets is not owned and outlives it.
 #pragma once
 

@@ -75,7 +75,9 @@ class Deliveries final : public MessageCarrier {
     std::optional<uint64_t> channel;  // see LastSent
     size_t longest_bytes = 0;
   };
-  // Replies wait behind each other only if they wait for the same [held-apart].
+  // **[held-apart]** A reply waits only for the processes that get the messages of its own record, and behind no reply
+  // that waits for others. So a frozen process delays only those who publish to it, even without sharding. The reply to
+  // a retry waits for all earlier messages of its slot.
   struct Line {
     Slot slot = 0;
     bool is_large_change = false;

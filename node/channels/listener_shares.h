@@ -1,5 +1,11 @@
 // How much of a node's memory the channels, patterns and prefixes of all clients may take [subscriptions-fit].
 //
+// The limit includes the copies that the node's own clients and its inner router have, and has a reserve for clients
+// with few subscriptions. A process adds only what fits into the smallest part that it has heard of, and asks the nodes
+// again before it refuses a name. A node that has just joined or shrunk may get more than 3/4 of its maxmemory. It then
+// names a limit for each process, which closes its largest subscribers. Before cluster version 36, nodes name no room,
+// and a full list is one frame.
+//
 // Thread-safety: pure functions. Units: bytes.
 #pragma once
 

@@ -1,5 +1,12 @@
 // The deduplication tables of all slots [run-once], and the room for their replies [replies-kept].
 //
+// The room is full when a slot keeps 4 MiB for one router or 90 MiB in all, or when the node keeps 1/8 of maxmemory (at
+// least 8 MiB, at most kLongBytesMax). Writes that can return stored data then wait, in the last case only those of
+// routers with more than an equal share. Other writes wait only beyond SlotDeduplication::kAnswersMax. A write that is
+// older than all kept replies passes, because no receipt can cover them before it. So does a write with a short reply
+// that is older than any one of them. A reply that no record has carried yet counts three times for the node, because
+// the record and the link will each need a copy of it.
+//
 // Times are of the turn. Thread-safety: none; one owner. Ownership: owns the tables.
 #pragma once
 

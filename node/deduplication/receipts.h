@@ -3,6 +3,13 @@
 // Each member asks for itself. So it does not matter whether a reply came in a record, in a copy or from the log, and
 // routers keep no state for it. A router has at most one open question from a member.
 //
+// **[replies-forgotten]** Every member forgets a reply within about a second after its router has received it. Each
+// write states the router's `answered_below`, but a slot may get no further write. So the member sends `receipt_wanted`
+// at each review of its tables, except for a single reply of at most 15 bytes, which takes no memory of its own. A
+// router that has sent no receipt for twice request-timeout-ms counts as gone. The member then forgets its longer
+// replies of that age but keeps their numbers, so a late retry is refused. A member whose room is full does so sooner
+// while it is cut off from the router, but not in the slots that it heads.
+//
 // Pure. Thread-safety: none; one owner. The tables are not owned and outlive it. Memory: one entry for each sender
 // that has replies in the tables.
 #pragma once

@@ -1,5 +1,7 @@
-// Why a request or a transaction waits at a node, for how long it may, and what its client is told then [named-waits].
-// The RequestScheduler and the TransactionLeader both go by this table.
+// Why a request or a transaction waits at a node, for how long it may, and what its client is told then.
+//
+// **[named-waits]** A transaction without an attempt waits for exactly one cause. The RequestScheduler and the
+// TransactionLeader both go by this one table of causes.
 //
 // Thread-safety: constants and pure functions.
 #pragma once

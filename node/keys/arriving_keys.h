@@ -4,6 +4,10 @@
 // created there any more. The head knows it of a key that the new slot has, and of one that a transaction has fetched
 // or found absent. It may forget this at any time, and then fetches the key again.
 //
+// **[fetches-in-turn]** A request with very many keys neither fails nor stalls its node. Keys are fetched in the order
+// in which they were wanted, and a request is tried again only when the last key that it has wanted has arrived. Its
+// timeout starts again whenever this queue advances [queue-is-no-failure].
+//
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: it remembers the last
 // kKnownKeysMax keys or more, and all keys of its largest request. Up to kWantedKeysMax keys wait for a fetch.
 #pragma once

@@ -1,8 +1,12 @@
-// Tracks the slots of a head that may hide keys from a walk [walks-after-setback].
+// Tracks the slots of a head that may hide keys from a walk.
 //
 // After a setback of a move, a fallback may be all that is left of its key. So each slot is *open* until the new slots
 // have confirmed all its old fallbacks. TraceKeeper visits the fallbacks of an open slot again and again. The first
 // whole visit finds the old ones. Later fallbacks need no confirmation, so steady fetches keep no slot open.
+//
+// **[walks-after-setback]** SCAN, KEYS and DBSIZE miss no key that has to move again, because a head answers them only
+// for slots that are not open. It waits for commits, but not for a disk. The new era restarts the walks [walks-repeat],
+// so their second pass finds these keys. DBSIZE counts the keys of its second pass.
 //
 // Pure. Thread-safety: none; one owner. Memory: about 100 bytes for each open slot.
 #pragma once

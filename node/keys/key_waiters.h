@@ -1,5 +1,5 @@
 // Clients that wait for elements of keys, at the head of the keys' slot, in the order in which they came
-// [waiters-queue, waiter-turn].
+// [waiters-queue].
 //
 // A waiter has no position among the slot's requests. When there is something for it, it is *called*, and its process
 // sends the blocking command again. As many waiters of a key are called as it has elements; those of a stream are all
@@ -12,6 +12,10 @@
 //
 // Whatever concerns many waiters at once is done in steps, and call() goes on with it [state-in-steps]. A waiter that
 // is about to be forgotten keeps its position until then, as if the message had come later.
+//
+// **[waiter-turn]** Waiters are served in the order of the queue, even when they use different routers. A called waiter
+// keeps its priority until its command arrives, until it stops waiting, or for kComesWithin. A command that arrives
+// before its turn is held for up to 100 ms. After that its reply is null, and the client keeps waiting.
 //
 // Pure. Thread-safety: none; one owner. Limits: kWaitersMax, and the room that the budget leaves [state-has-room].
 #pragma once

@@ -1,6 +1,16 @@
 // What a slot keeps of transactions over several slots, as notes in its database (engine::kNotesDatabase). So every
 // member of its chain has them, and every later head.
 //
+// **[draft-values]** A value of several chunks is not built under its key, because readers would have to wait for that.
+// The head builds it under a hidden name, by ordinary records, so every member builds it once. The provisional change
+// and the vote only rename this *draft*, and both keys of a RENAME can be read until then. Drafts count against
+// maxmemory-transactions. The head drops a draft when its attempt has neither a claim nor a vote in the slot.
+//
+// **[begun-is-finished]** A slot that has applied the first chunk of a change applies all of them, even if it is
+// notified of an abort. A slot that lacks some chunks rolls the change back, even if it is notified of a commit. Two
+// empty notes mark these states. The records of the first and the last chunk add and remove them, so every state of the
+// slot has the right mark. Slots without a mark follow the outcome, like those that earlier releases have saved.
+//
 // Thread-safety: pure functions. Lifetime of views: that of the decoded bytes.
 #pragma once
 

@@ -9,8 +9,18 @@
 // Keys are named by their slot and hash; an empty list of hashes stands for all keys of the slot. Nearly all slots have
 // neither locks nor waiters, and any() says so from one bit.
 //
-// A lock covers its keys in every database. Only the lock of a flush covers all keys of some databases. It stops only
-// those whose argument `databases` has one of them, so other locks can come beside it [flush-locks-its-databases].
+// **[flush-locks-its-databases]** A lock covers its keys in every database. Only the lock of a flush covers all keys of
+// some databases. It stops only those whose argument `databases` has one of them, so other locks can come beside it. A
+// key that moves has to wait only if one of those databases has it.
+//
+// **[key-queue]** A request that needs a claimed key waits after the earlier requests that need the same keys, so later
+// ones cannot starve it. The requests that its router has sent to the same slot in the meantime share its turn.
+//
+// **[wake-next]** A release wakes only the next transaction in the queue of each released key. The others cost nothing
+// until it is their turn. Likewise, a leader that runs its maximum of attempts starts one more for each that ends.
+//
+// **[copies-renew-waits]** While a long value is being copied from or to a slot, no wait for that slot's keys times
+// out. A participant reports this to the leaders whose steps are waiting.
 //
 // Pure. Thread-safety: none; one owner.
 #pragma once

@@ -44,7 +44,8 @@ struct NodeView {
   [[nodiscard]] Micros request_timeout() const {
     return settings.number(Setting::request_timeout_ms) * kMicrosPerMilli;
   }
-  // Such a node cannot promise to get on with a request, so it asks no sender to wait longer [lapses-end-waits].
+  // **[lapses-end-waits]** A node without a steady lease tells no router that a request is in line. It could otherwise
+  // keep a client waiting for as long as its host is cut off or starved. The request ends at its router's timeout.
   [[nodiscard]] bool lacks_steady_lease() const {
     if (last_lapse_at && !serving() && now.mono >= *last_lapse_at + request_timeout() / 2) return true;
     return earlier_lapse_at && now.mono < *earlier_lapse_at + 2 * request_timeout();

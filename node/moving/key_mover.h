@@ -2,6 +2,11 @@
 // that requests are waiting for, and their new slot leads it. A *sweep* carries keys that a walk has found, and one
 // of their previous slots leads it. Neither is retried here: the requests and the walk come back to a key that stays.
 //
+// **[sweeps-yield]** A sweep of several keys never waits for a claimed key, because the clients of its other keys would
+// wait with it. It tries again with half of its keys, and a later walk finds the rest. A sweep of one key waits in
+// line, so the move advances however busy its keys are. Fetches yield in the same way, and a busy key gets a fetch of
+// its own.
+//
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: the constants below.
 #pragma once
 

@@ -1,6 +1,8 @@
-// Sorts the keys that a walk has found by their new slots [sweeps-by-slot]. Each slot of a transaction costs two
-// records at every member, which is as much as a dozen small keys. But neighbours in a hash table go to different
-// slots.
+// Sorts the keys that a walk has found by their new slots.
+//
+// **[sweeps-by-slot]** Each slot of a transaction costs two records at every member, which is as much as a dozen small
+// keys. But neighbours in a hash table go to different slots. So a walk first collects and sorts its keys. The small
+// keys of a sweep then leave a slot in one step, and arrive in one step.
 //
 // Pure. Thread-safety: none; one owner. Memory: up to kBytesPerKey for each key, however long its name is.
 #pragma once

@@ -5,6 +5,11 @@
 // state may be lost at any time, because the next head asks again. The same passes drop the drafts of attempts that
 // have failed [draft-values].
 //
+// **[traces-bounded]** Traces may take half of a node's memory for transactions, and at most a quarter of maxmemory.
+// Sweeps wait while the fallbacks exceed half of that share plus half of the unused maxmemory. Requests never wait for
+// this room. If they move more keys, a full cache evicts for the excess. Under noeviction, traces count as intent
+// records do [in-flight-is-no-data].
+//
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Memory: about 50 bytes for each
 // trace in the slots that it heads.
 #pragma once

@@ -1,7 +1,9 @@
-// Reads a large key in its previous slot, for the requests that wait here while it is copied [reads-pass-copies].
+// Reads a large key in its previous slot, for the requests that wait here while it is copied.
 //
-// Nobody writes such a key before it has arrived. So a read may begin while its request still waits behind others, and
-// its reply is good for as long as the key has not arrived.
+// **[reads-pass-copies]** Nobody writes such a key before it has arrived. So a read may begin while its request still
+// waits behind others, and its reply is good for as long as the key has not arrived. The previous slot answers while it
+// has the key and no transaction hides it. The reply is used only if the key has still not arrived at the read's turn,
+// so a client sees its own writes.
 //
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: the constants below.
 #pragma once

@@ -2,6 +2,9 @@
 // have to run as long commands, which can be aborted [reply-fits]. A value is at most as large as its slot. Where that
 // bound is too high, the keys of the request are looked up [long-by-keys].
 //
+// **[long-by-keys]** Whether a request runs as a long command depends on its own keys. The size of their slot only
+// saves the lookup when the slot is small.
+//
 // Thread-safety: that of the database. Units: bytes.
 #pragma once
 

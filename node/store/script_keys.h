@@ -1,5 +1,8 @@
-// What the scripts, or SORT, of one execution may use: keys of their slot, and what is loaded. It notes the keys that
-// they use, declared or not, since records and replies go by them [used-keys].
+// What the scripts, or SORT, of one execution may use: keys of their slot, and what is loaded.
+//
+// **[used-keys]** The keys that a script really used count, declared or not, because a script can compute key names.
+// They decide which keys its record names, which commits its reply waits for, which reads wait for it, and which keys
+// are tracked for client-side caching.
 //
 // Thread-safety: none. Lifetime: the Surroundings outlive it.
 #pragma once

@@ -4,6 +4,12 @@
 // and at last its reply is *checked*. An error that would have changed the script's course ends the attempt, and
 // KnownKeys::ahead makes the next attempt wait for that call.
 //
+// After an error, the next attempt waits for that call and all later ones. If an earlier call fails this time, a third
+// attempt waits for every call. An error of redis.pcall is only counted, unless it is OOM. A script that has missed an
+// error might never end, so it may do only a limited amount of work with unchecked calls. It also waits for them at its
+// end if they may have changed nothing, which would save the commit, or if it has found new keys in a retry. Reads,
+// calls on Raft locks and calls through Lua's own pcall are always awaited.
+//
 // Pure. Thread-safety: none. The arguments of the constructor outlive it. Limits: see the constants in the source file.
 #pragma once
 

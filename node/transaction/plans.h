@@ -2,6 +2,11 @@
 // plan (protocol::kApartEach and its like). Each plan first finds all errors, and then changes: no command is half
 // done.
 //
+// **[scan-pages-grow]** Each SCAN of a script takes a round trip, and COUNT is only a hint. So after the first 32 calls
+// of a loop, the leader raises a small COUNT by 32 with each call, up to 1,000. The cursor 0, an error or a reply of
+// more than 256 KiB resets it. Each page is read when the script asks for it, so it shows all earlier writes of the
+// script.
+//
 // Pure. Thread-safety: none. All runs on the attempt's fiber.
 #pragma once
 

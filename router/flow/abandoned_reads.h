@@ -2,6 +2,10 @@
 //
 // A review visits all requests, so reviews are spaced by the number of those.
 //
+// A client that closes its connection looks like one that closes only its sending side. It counts as gone if the
+// connection is reset, or if it closes more than 20 ms after its last request while its read is in a queue. Should it
+// still listen, it gets TRYAGAIN for these reads.
+//
 // Thread-safety: none. What the constructor gets is not owned and outlives it.
 #pragma once
 

@@ -1,4 +1,7 @@
-// Keeps the queues of requests short on the links to nodes, when many heavy clients send at once [link-line].
+// Keeps the queues of requests short on the links to nodes, when many heavy clients send at once.
+//
+// **[link-line]** While more than 1 MiB of other clients' requests wait on the link to a head, clients with more than 8
+// KiB of long requests take turns. Other requests pass them.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it. Units: bytes.
 #pragma once

@@ -1,5 +1,9 @@
-// Gives each link to a node some room that no request has reserved, so that a long reply among short ones is not
-// declined while the router has memory [spare-room].
+// Gives each link to a node some room that no request has reserved.
+//
+// **[spare-room]** While the router has memory, all replies on a link share up to kBytesMax, so a long reply among
+// short ones is not declined. The router renews this room when it was used, and when the earlier requests are answered.
+// An ordinary write has no undo log, so one write may exceed the spare room, and uses it up. Until the renewal, a write
+// runs as a long command if it can return stored data and its keys hold more than its room.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it. Units: bytes.
 #pragma once

@@ -1,5 +1,8 @@
-// A split command that is too long to be routed in one event-loop iteration [splits-yield]. It first finds the places
-// of all keys, and then sends one leg to each place. Its client waits meanwhile.
+// A split command that is too long to be routed in one event-loop iteration. It first finds the places of all keys, and
+// then sends one leg to each place.
+//
+// **[splits-yield]** A router splits such a command over several turns, while its client waits. It also merges a long
+// reply to MGET in parts. All such commands together handle about 32,000 keys or 8 MiB in a turn.
 //
 // Thread-safety: none. What `placing` refers to outlives it.
 #pragma once

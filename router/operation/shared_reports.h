@@ -1,4 +1,8 @@
-// Lets equal INFO or DBSIZE commands of many clients share one operation, and its reply [reports-shared].
+// Lets equal INFO or DBSIZE commands of many clients share one operation, and its reply.
+//
+// **[reports-shared]** Many libraries send INFO when they connect, so its cost does not grow with the clients or slots.
+// Equal commands share one request to each node. Only avg_ttl and the memory of clients need a walk, so a process keeps
+// these two estimates for a moment.
 //
 // A command never joins an operation that has begun, because that may have missed a write which was acknowledged
 // before the command came. While an equal operation runs, the next one waits for a moment and collects its clients.

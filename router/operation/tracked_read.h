@@ -1,8 +1,9 @@
-// A transaction over several slots that only reads, of a client that caches what it reads [interest-first].
+// A transaction over several slots that only reads, of a client that caches what it reads.
 //
-// The steps of a transaction come from its leader, so the heads do not learn that this router has read their keys. The
-// router therefore first asks each head whether the keys exist, as a tracked read. It sends the transaction when all
-// heads have answered. It runs alone among the requests of its client.
+// **[interest-first]** The steps of a transaction come from its leader, so the heads do not learn that this router has
+// read their keys. The router therefore first asks each head whether the keys exist, as a tracked read. It sends the
+// transaction when all heads have answered. It runs alone among the requests of its client. This costs one round trip,
+// and each key counts twice in keyspace_hits or keyspace_misses.
 //
 // Thread-safety: none. Limits: one more request for each slot, of at most kKeysMax keys.
 #pragma once

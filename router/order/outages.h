@@ -3,6 +3,14 @@
 // A timeout usually begins when its request is sent on. For a *failing* client, it begins when the request reaches the
 // router, if the request needs a place that is down. So the requests of a pipeline do not use up a timeout each.
 //
+// A slot is down if the link to its head is closed, that head has lost its lease, its chain is being replaced, or a
+// request to it has just timed out. All slots are down while no coordinator leads.
+//
+// **[signal-needs-write]** A write can get TRYAGAIN without any failure, for example if its keys stay locked. The
+// router then also refuses the later pushes and messages of that connection which it has received and not yet sent. It
+// still sends what releases a lock. After any other error, or if the client has left, it sends them all, as Redis would
+// run them.
+//
 // Thread-safety: none. What the constructor gets is not owned and outlives it. Memory: one entry for each client that
 // has failed within the last request-timeout-ms.
 #pragma once

@@ -3,6 +3,11 @@
 // All requests of a *round* go to the leader of the first one, which runs them in their order and commits them together
 // [group-commit]. An ordinary request takes part if it stands between two transactions.
 //
+// A request may thus go to a slot in which it has no key. If that slot is down or busy, the router sends the request
+// again to a slot of its own [group-apart], but never after an unknown outcome of a write, or if a later request may
+// have run. Blocking commands, PUBLISH, scripts in one slot, and the requests of a client that tracks keys or has a
+// guard are not ordinary. They wait until the line is answered.
+//
 // Thread-safety: none. What the constructor gets is not owned and outlives it.
 #pragma once
 

@@ -1,6 +1,10 @@
-// The clients of this router that get the invalidations for clients of other routers. Such a target hears nothing when
-// the other router freezes or loses power, and its own connection stays healthy. So it is closed then
-// [redirect-closes].
+// The clients of this router that get the invalidations for clients of other routers.
+//
+// **[redirect-closes]** If an invalidation does not reach the router of its target, the tracking client is closed. The
+// target may only be cut off, and RESP2 has no other way to say so. If that router answers that the target is gone, the
+// tracking client stays, as in Redis. A frozen router closes nothing, so the target is closed when the leader lists the
+// tracking client's router as down. For that, the redirection begins with a message without keys, and each message
+// names the address of its router.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it. Limits: the entries of clients that have
 // gone are dropped whenever the number of entries has doubled.

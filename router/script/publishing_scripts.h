@@ -1,5 +1,10 @@
-// Which scripts and functions may publish [publishers-wait]. The router asks the leading coordinator about those whose
+// Which scripts and functions may publish. The router asks the leading coordinator about those whose
 // text it has not seen. They count as publishing until it has the answer.
+//
+// **[publishers-wait]** The message of a transaction or a script travels through the slot of their keys. So one that
+// may publish waits for the earlier writes and messages of its connection in other slots, whatever their ranks. The
+// timeout of the waiting requests begins again as such a pipeline advances. A script may publish if PUBLISH or SPUBLISH
+// is a string in its text or one of its arguments. For a function, the text is that of its library.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it. Limits: beyond kScriptsMax, it forgets
 // all. At most kQuestionsMax questions are in flight.

@@ -3,8 +3,9 @@
 // well do that runs alone among its client's requests [client-order], and one that keeps doing it is sent as a
 // transaction over several slots at once.
 //
-// [script-habits]: a habit belongs to a script and a slot. The script's general habit serves the slots that have none.
-// Both fade: the router tries the one slot again and again, and trusts the script after a few runs that stayed there.
+// **[script-habits]** A habit belongs to a script and a slot. The script's general habit serves the slots that have
+// none. Both fade: the router tries the one slot again and again, and trusts the script after a few runs that stayed
+// there. A change of the placement rules resets all habits.
 //
 // Thread-safety: none. Limits: beyond kHabitsMax, it forgets all.
 #pragma once

@@ -10,6 +10,10 @@
 // have sent a request on it. So the remaining writes run after a while, and each busy client is then closed together
 // with a reply, as an HTTP server does. The clients that are left at the end are mostly idle.
 //
+// In that time, waiting pops end as if they had timed out. New blocking pops are held back, unless they are in the
+// middle of a pipeline. BullMQ's BZPOPMIN of a key that ends in ":marker" is not, because it takes no job. A short
+// stop-within shortens all these times.
+//
 // Thread-safety: none. What the constructor gets is not owned and outlives it. All times are monotonic.
 #pragma once
 

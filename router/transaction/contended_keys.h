@@ -1,6 +1,8 @@
-// Chooses the leader of a transaction over several slots [leader-at-shared-key]. Transactions commit together only if
-// they have the same leader, and a leader unlocks its own keys first. So a transaction should be led by the head of the
-// key that others wait for. That is most likely the key that recent transactions have named most often.
+// Chooses the leader of a transaction over several slots.
+//
+// **[leader-at-shared-key]** Transactions commit together only if they have the same leader, and a leader unlocks its
+// own keys first. So a transaction should be led by the head of the key that others wait for. A router sends it to the
+// head of its first key, unless recent transactions have named a later key clearly more often.
 //
 // Any choice is correct, so a hash collision or a forgotten key only costs time.
 //

@@ -1,4 +1,8 @@
-// Decides whether a command such as MSET is split by slot, or runs as one transaction [split-commands].
+// Decides whether a command such as MSET is split by slot, or runs as one transaction.
+//
+// **[split-commands]** A command with keys in several slots is a transaction, unless the setting split-commands lists
+// it. One that could be listed is also split if it is too large for a transaction. A router ignores the setting until
+// it has a cluster map, because the cluster may turn out to have no sharding [one-slot].
 //
 // Thread-safety: pure functions.
 #pragma once

@@ -1,5 +1,10 @@
 // Clients in blocking commands: where they wait, and one try of their command.
 //
+// A pop tries its first key alone, because that often has elements. It then tries the second, and peeks at the others
+// meanwhile. A peek reserves nothing, so workers on the same queues do not hold each other up. XREADGROUP reads its
+// first stream while it checks that the others have the group, so no stream delivers entries after an earlier one has
+// failed. Raft locks are tried in turn.
+//
 // Thread-safety: none. What the constructors get by reference outlives them, but for the request and the plan.
 #pragma once
 

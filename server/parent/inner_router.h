@@ -15,7 +15,9 @@ inline constexpr char kInnerRouterVariable[] = "CHAINRING_INNER_ROUTER";
 // Returns nullopt unless `own` are the settings of a node that has to run a router.
 [[nodiscard]] Result<std::optional<RoleCommand>> read_inner_router(const Settings& own);
 
-// Whether both roles always have the same value, because a process has one set of TLS credentials [inside-one-tls].
+// **[inside-one-tls]** A process has one set of certificates. CONFIG SET and CONFIG REWRITE of a setting for TLS at one
+// role reach the other too. If their files differ at the start, the router's counts. A handshake accepts the peer
+// secrets of both roles, and each role then checks its own. This function says whether a setting is one of those.
 [[nodiscard]] bool is_setting_of_process(const SettingSpec& spec);
 void copy_settings_of_process(const Settings& from, Settings& to);
 

@@ -5,6 +5,11 @@
 // are busy with a burst [bursts-paced]. It visits all clients only when an eighth of the budget has been added, and
 // while it paces or closes.
 //
+// Pacing slows only the next messages, and those of one script or transaction arrive at once. So a process with a very
+// small budget closes a prompt reader only beyond 16 MiB or four budgets. Clients cannot share invalidations, and
+// thousands may get one in the same turn. When such a turn has taken one and a half budgets, the further receivers are
+// closed.
+//
 // Thread-safety: none; owned by the Connections. Units: bytes.
 #pragma once
 

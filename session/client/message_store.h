@@ -1,4 +1,7 @@
-// Keeps the bytes of a message once, however many clients have yet to read it [stored-once].
+// Keeps the bytes of a message once, however many clients have yet to read it.
+//
+// **[stored-once]** A process stores and counts a message once. Only a short output gets a copy, and these copies take
+// at most a sixteenth of the budget. client-output-buffer-limit still counts all that a client has not read.
 //
 // Short messages for the same clients follow each other in one block, so a client that is behind needs one share for
 // many of them. A block is freed when its last share ends, which may be after the end of the store.

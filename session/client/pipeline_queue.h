@@ -1,5 +1,13 @@
-// Keeps the number of unanswered requests low in an overload, by making whole pipelines wait [short-backlog]. It
-// decides which client goes next [living-first].
+// Keeps the number of unanswered requests low in an overload, by making whole pipelines wait.
+//
+// **[short-backlog]** A process has about kUnansweredMax unanswered requests, and one more for each client. Further
+// pipelines wait, and a client with up to kFewRequestsMax requests passes them. The limit rises while no replies come,
+// so that an outage of one slot does not stop the others.
+//
+// **[living-first]** A pipeline that has begun goes first, for up to kTogetherMax requests. Clients that have been
+// served before follow in their order, and then the newest ones, because older ones have probably timed out. One turn
+// in sixteen is for a client that has left, or else for the oldest. A waiting client is read until it sends more, so
+// the process sees it leave. In the line of Room, four living clients go before each that has left.
 //
 // Thread-safety: none. Memory: one id for each waiting client.
 #pragma once

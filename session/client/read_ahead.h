@@ -1,5 +1,8 @@
-// Receives the requests of clients that are held until they read their replies [read-ahead]. Many libraries send a
-// whole pipeline before they read, and would wait for this process while it waits for them.
+// Receives the requests of clients that are held until they read their replies.
+//
+// **[read-ahead]** Many libraries send a whole pipeline before they read, and would wait for this process while it
+// waits for them. So the process receives the requests of such a client without running them. If the budget is small,
+// these clients take turns, and they share half of a strict one. They do not count as stalled while the others get on.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it. Units: bytes.
 #pragma once

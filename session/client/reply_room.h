@@ -1,6 +1,16 @@
 // Decides how long the next replies of each client may be, so that slow readers fill no budget that others need
 // [reply-room]; see docs/design/flow-control.md. It holds no client. A caller that is refused asks again later.
 //
+// A client within its share of the budget gets its room at once. Beyond that, it gets up to half of what unread replies
+// leave, so long replies always leave room for shorter ones. While replies fill half of the budget, a client that has
+// more than its share in replies gets nothing until it has read them. A reply that fits nowhere gets its room when no
+// other client has such a turn, and unread replies fill at most a quarter of the budget [oldest-passes]. The longest
+// output counts as half of a strict budget at most, so one slow reader holds up only replies of more than a quarter.
+//
+// A reply that comes early cannot leave before the earlier ones of its client, so it counts as reserved. So do the
+// parts of an unfinished MGET or KEYS. The next request of each client is served first, and does not wait for such
+// early replies unless it has parts too.
+//
 // Thread-safety: none. What the constructor gets is not owned and outlives it. Units: bytes.
 #pragma once
 

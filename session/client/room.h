@@ -4,6 +4,16 @@
 // Connections keeps an upper bound of these bytes. Only when that is too high does this class visit all clients, and
 // it spaces these visits by the number of clients.
 //
+// A quarter of the budget is divided equally among the clients. Those beyond their share go on while requests take less
+// than half of what replies leave. If unfinished requests fill that half, the first client in the line may finish its
+// own, beyond the budget [oldest-passes]. A client may stall for 1.5 s under a strict budget, and otherwise for 5 s.
+// TCP shows progress in steps, and a congested network makes senders pause. So a request always gets 5 s, as long as
+// the clients that pause hold at most a quarter of the budget [only-stalled-closed].
+//
+// **[refusal-keeps-multi]** A transaction that outgrows a strict budget gets OOM and then EXECABORT. It keeps its
+// connection, because a client that reconnects would run the remaining commands outside the transaction. The rest of a
+// command that does not fit is discarded as it arrives.
+//
 // Thread-safety: none. What the constructor gets is not owned and outlives it. Units: bytes.
 #pragma once
 

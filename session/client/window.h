@@ -2,6 +2,11 @@
 // the replies that they are expected to get. Its size follows the time in which the cluster answers a full window, so
 // that the client keeps the links busy and their queues short. So does the number of its requests.
 //
+// The window grows or shrinks until a full one is answered in 1.5 times the client's quickest reply, plus 5 ms. The
+// number of requests grows while such rounds take at most 4/3 of the quickest reply. Each request may bring
+// kLightBytesMax for which nobody has made room, so that number grows only while such replies to all clients would fit
+// into half of their budget.
+//
 // Thread-safety: none; plain state of one client. Units: bytes, and the positions of ReplyQueue.
 #pragma once
 

@@ -1,6 +1,9 @@
 // The processes that report changes to the clients with CLIENT TRACKING BCAST: the heads of the slots, and the leading
-// coordinator for Raft locks. These clients may cache any key with their prefixes, so they are told to discard
-// everything whenever a source may have left out a change [broadcast-gaps].
+// coordinator for Raft locks.
+//
+// **[broadcast-gaps]** A client with BCAST may cache any key with its prefixes, so it is told to discard everything
+// whenever a source may have left out a change. That is when the leader changes, and when there is a change in the set
+// of nodes that have a lease and know its prefixes.
 //
 // ListenerLinks tells the nodes of the prefixes. This class tells the leader [locks-tracked].
 //

@@ -1,6 +1,9 @@
-// Says when clients have to discard their caches while a gap in their invalidations cannot be ruled out
-// [doubt-discards]. That is when the doubt begins, at intervals while it lasts, and when it ends. The repetition is
-// needed because a client may fill its cache through other connections meanwhile.
+// Says when clients have to discard their caches while a gap in their invalidations cannot be ruled out.
+//
+// **[doubt-discards]** A client is told to discard everything when the doubt begins, at intervals while it lasts, and
+// when it ends. The repetition is needed because a client may fill its cache through other connections meanwhile. The
+// doubt concerns all tracking clients of a process that has had no grant for two leases, because other heads may be in
+// charge by then. It concerns those with BCAST while a head or the leader does not know their prefixes.
 //
 // Pure. Thread-safety: a plain value. Times are monotonic.
 #pragma once

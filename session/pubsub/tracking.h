@@ -7,6 +7,10 @@
 // A client with BCAST reads at any member, also through other connections. It is told when a change is committed, and
 // once more behind each request that names the key and is in flight then [broadcast-after-commit].
 //
+// **[own-changes-silent]** With NOLOOP, a client gets no invalidation for its own change. It remains a reader of the
+// key, because its script or pipeline may have read the key after that change. If another client changes the key in the
+// same turn, `invalidated` names neither of them, so both are told.
+//
 // Thread-safety: none; owned by the Clients. Limits: kKeysMax keys, and forgetful_table_bytes(). Beyond them, clients
 // are told to forget other keys for those that come [state-has-room].
 #pragma once

@@ -5,7 +5,11 @@
 // client end in their order. A leg without an answer *falls back* to its flow, and a snapshot falls back to a
 // transaction. A snapshot for which no one node will do is cut into pieces, and is tried twice [quiet-snapshot].
 //
-// Invariant [joint-order]: while a client has a leg for a slot here, its flow for that slot is empty.
+// **[joint-order]** Joint reads keep the order of their client [client-order]. While a client has a leg for a slot
+// here, its flow for that slot is empty. So legs that share a slot go to the same node, and they all fall back when one
+// of them does, or when the client has another request for the slot. The snapshots of a client are either all at one
+// node, or all at several. If one is repeated or falls back, the later ones do too. Later reads become snapshots too,
+// and other commands wait. But a lone MGET or EXISTS is ordered only with the requests for its slots.
 //
 // Limits: kKeptBytesMax, and those of protocol/wire/joint_read.h.
 // Thread-safety: none. Ownership: the Dispatcher owns it.

@@ -4,6 +4,12 @@
 // later requests of its own client for that place are deferred too [client-order]. The order outlasts the client's
 // connection.
 //
+// If a waiting signal is followed by a write of a lower rank to its key or hash tag, as in DEL k and HSET k, the two
+// count as *building* that key. They wait only for writes of the lowest rank, because each key of a bulk load would
+// otherwise cost a round trip. For scripts, transactions and commands over several slots, the slot stands in for the
+// hash tag. Only messages also wait for writes to their own slot, because the head answers a message that nobody hears
+// without waiting for a commit.
+//
 // Thread-safety: none. Ownership: the requests are the caller's, and stay until remove().
 #pragma once
 

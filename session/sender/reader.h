@@ -11,8 +11,10 @@
 
 namespace chainring::session {
 
-// The nearest members get all reads, unless they are overloaded [nearest-copy]. A member is overloaded while it owes
-// answers, and its last read took this much longer than that of a farther member that owes fewer.
+// **[nearest-copy]** The nearest members get all reads, unless they are overloaded. A member is overloaded while it
+// owes answers, and its last read took this much longer than that of a farther member that owes fewer. The nearest
+// members are those with the router's failure-host, or else those with its failure-zone. An idle member owes nothing,
+// so it is always tried again.
 inline constexpr Micros kOverloadedFrom = 10 * kMicrosPerMilli;
 
 // Reads leave a silent member only in chains of this length, so that one member has not run them.
@@ -21,8 +23,8 @@ inline constexpr size_t kSparesOneFrom = 3;
 // A member is busy while it owes answers, and its last read has waited this long [stay-with-one].
 inline constexpr Micros kBusyFrom = kMicrosPerMilli;
 
-// Among members that are equally near, it stays with its last choice, so that reads wake only one process
-// [stay-with-one]. It chooses again when that member is busy, or owes `locality` answers.
+// **[stay-with-one]** Among members that are equally near, it stays with its last choice, so that reads wake only one
+// process. It chooses again when that member is busy, or owes `locality` answers.
 //
 // It then draws two and takes the one that owes this router fewer answers (Mitzenmacher, "The power of two choices in
 // randomized load balancing", 2001). With `prefers_head`, it takes the head while that owes fewer than this member plus
