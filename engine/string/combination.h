@@ -4,7 +4,8 @@
 // **[combined-everywhere]** A long result does not travel down the chain. Each op names a range and up to 16 source
 // keys of the slot, and every member computes that range itself. An unfinished copy of the slot may lack the sources,
 // so it gets the bytes. The head sends the bytes too while stream-backlog is on, because followers cannot run such an
-// op.
+// op. The size of the ops shows neither the memory nor the time that they take. So only the first change of a record is
+// combined, and KeyStore::combined_nanos() counts for the turns of members, the pace of a load and the passes of a log.
 //
 // Thread-safety: none.
 #pragma once
