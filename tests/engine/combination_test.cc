@@ -77,8 +77,9 @@ TEST_CASE("combine_everywhere: the ops count as long as their work", "[combined-
 
 TEST_CASE("combine_everywhere: later results of a script count with their bytes", "[combined-everywhere]") {
   Session head;
-  add_bitmaps(head, 5000);
-  const size_t bytes = combining_ops(head, "eval for\ti=1,3\tdo\tredis.call('bitop','not','to','long')end 0").size();
+  head.slot = kCombinedSlot;
+  head.Line("setbit k 39999 1");
+  const size_t bytes = combining_ops(head, "eval for\ti=1,3\tdo\tredis.call('bitop','not','{k}'..i,'k')end 1 k").size();
   CHECK(bytes / 5000 == 2);
 }
 

@@ -162,7 +162,7 @@ using Exit = OwnDiskScene::Exit;
 // A combination that a copy misses or applies twice leaves other bytes in the sum.
 TEST_CASE("Own disk: all copies have the strings that the members combine", "[combined-everywhere]") {
   OwnDiskScene scene;
-  std::string part(600'000, '\0'), sum = part;
+  std::string part(270'000, '\0'), sum = part;
   const auto combine_until = [&](const std::function<bool()>& done) {
     scene.wait([&] {
       const size_t at = scene.world().random().below(part.size());
@@ -172,6 +172,7 @@ TEST_CASE("Own disk: all copies have the strings that the members combine", "[co
                                              {"BITOP", "XOR", "{c}sum", "{c}sum", "{c}part"},
                                              {"COPY", "{c}sum", "{c}copy", "REPLACE"}};
       REQUIRE(scene.ask(0, commands).value().integer == 1);
+      scene.run_for(5 * kMicrosPerMilli);
       return done();
     });
   };
