@@ -40,8 +40,8 @@ Status confirm_recovery(const RecoverCommand& command, const Proposal& proposal,
         concat("these coordinators have a cluster with keys; to replace it, add --cluster ", plan.cluster_id));
   if (plan.uncovered_slots > 0 && !accepts_loss(command)) {
     return refusal(
-        "add the nodes that hold these slots to --nodes, or recover anyway with --accept-loss; the slots then wait "
-        "for one of their nodes, or for `chainring serve-empty`");
+        "add the nodes that hold these slots to --nodes, or recover anyway with --accept-loss; `chainring host` then "
+        "serves the slots from older copies or empty, and elsewhere they wait for a node or `chainring serve-empty`");
   }
   console::print_now(condition);
   if (!command.yes && !console::confirm(question)) return refusal("nothing was done");
