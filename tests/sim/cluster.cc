@@ -552,6 +552,8 @@ void Cluster::restart_twice() {
 
 // The operator may change the number of copies until the node's lease ends.
 void Cluster::fail_a_node() {
+  constexpr Micros kFirstLogsCountAfter = 6 * kMicrosPerSecond;  // Until then, a node that returns loads nothing.
+  if (hosts_.shape().logs) run_for(kFirstLogsCountAfter);
   wait(plan_.faults_for, "no node could be made to fail", [this] {
     const std::optional<HostId> failed = fault_injector_.fail_a_node();
     if (failed) notebook_.failing_router = hosts_.inner_router_port(*failed);
