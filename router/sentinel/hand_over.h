@@ -1,7 +1,9 @@
 // The first part of a router's graceful shutdown, in which its clients move to the other routers [sentinel-drain].
 //
 // A worker loses a job if its connections close between the pop and its next write. So a router for job queues first
-// stops handing out jobs, and serves all other requests for a while [jobs-drain].
+// stops handing out jobs, and serves all other requests for a while [jobs-drain]. In that time, waiting pops end as if
+// they had timed out. New blocking pops are held back, unless they are in the middle of a pipeline. BullMQ's BZPOPMIN
+// of a key that ends in ":marker" is not, because it takes no job.
 //
 // Some libraries close their busy connections at a switch, and send the unanswered commands again. So the writes of
 // Sentinel clients are paused before the switch is announced. A write whose connection ends meanwhile never runs.
@@ -10,9 +12,7 @@
 // have sent a request on it. So the remaining writes run after a while, and each busy client is then closed together
 // with a reply, as an HTTP server does. The clients that are left at the end are mostly idle.
 //
-// In that time, waiting pops end as if they had timed out. New blocking pops are held back, unless they are in the
-// middle of a pipeline. BullMQ's BZPOPMIN of a key that ends in ":marker" is not, because it takes no job. A short
-// stop-within shortens all these times.
+// A short stop-within shortens all these times.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it. All times are monotonic.
 #pragma once

@@ -1,10 +1,10 @@
 // Finds out whether a node or a router is overloaded.
 //
 // **[overload-named]** A process is overloaded when, for kLastsMin, its event loop is at least kBusyPercentMin busy or
-// clients wait for buffer space. It says so in its heartbeats, and the status shows a warning. No decision of the
-// cluster depends on that. A node logs its busiest slot, and sends Overloaded to the routers. A router then logs the
-// client whose long commands have taken most time there, or whose long command is still running. Without long commands,
-// it logs the client with the most in flight. Each line appears at most once a minute, and has no key or value.
+// clients wait for buffer space. It says so in its heartbeats, and the status shows a warning. A node logs its busiest
+// slot, and sends Overloaded to the routers. A router then logs the client whose long commands have taken most time
+// there, or whose long command is still running. Without long commands, it logs the client with the most in flight.
+// Each line appears at most once a minute, and has no key or value.
 //
 // Thread-safety: none; one owner. The Clients are not owned and outlive it.
 #pragma once
