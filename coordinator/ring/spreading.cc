@@ -173,6 +173,8 @@ std::optional<RulesEntry> Spreader::plan(const RingState& ring, const TargetPlan
 bool Spreader::holds_slots(const RingState& ring, const WorkerCounts& workers) const {
   const bool had_home = ring.has_home() || protocol::has_home_rule(ring.key_move().previous_rules);
   if (!had_home || (!ring.is_moving_keys() && settled_revision_ == ring.placement_revision())) return false;
+  // No keys can move while slots are lost, and the operator's decision on those may never come.
+  if (std::ranges::any_of(ring.ranges(), [&](const auto& range) { return ring.lost(range); })) return false;
   return outgrows_one_chain(ring, workers);
 }
 

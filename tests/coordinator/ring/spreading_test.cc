@@ -142,6 +142,18 @@ TEST_CASE("Spreading: the members of the home get fewer other slots", "[home-is-
   }
 }
 
+TEST_CASE("Spreading: a growth does not wait for keys that cannot move because slots are lost", "[growth-spreads]") {
+  UnshardedFixture f;
+  for (const char* const name : {"n5", "n6", "n7"}) f.add(name);
+  f.grant_all();
+  for (const char* const name : {"n4", "n5", "n6", "n7"}) REQUIRE(f.wish(ReshardVerb::add, name));
+  for (const MemberId id : {1U, 2U, 3U}) {
+    CHECK(f.mover.spreader().holds_slots(f.ring, {}));
+    f.set_state(id, protocol::MemberState::gone);
+  }
+  CHECK_FALSE(f.mover.spreader().holds_slots(f.ring, {}));
+}
+
 TEST_CASE("Spreading: slots move only after the keys, under any leader", "[growth-spreads]") {
   UnshardedFixture f;
   f.grow();
