@@ -350,7 +350,9 @@ void Call::rename(const Key& from, const Key& to) {
 
 void Call::copy(const Key& from, const Key& to) {
   const Entry& source = *store.find(from);
-  if (source.memory_bytes() <= kClonedBytesMax && !are_apart(from, to)) {
+  // The size of the ops does not show the memory of a clone, so a script or a transaction gets only one larger clone.
+  const bool is_cloned = source.memory_bytes() <= kClonedBytesMax || (ops.empty() && source.has_few_blocks());
+  if (is_cloned && !are_apart(from, to)) {
     store.copy(from, to);
     add_op(from, OpCode::copy, concat(static_cast<char>(to.db), to.text));
     return pace(source.elements());

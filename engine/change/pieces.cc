@@ -18,7 +18,7 @@ constexpr size_t kPartBytesMin = 256;  // a shorter string would change its enco
 
 // Of values that are too large for the processor's caches. Beside these, each byte counts as a nanosecond.
 constexpr uint64_t kOpNanos = 500;
-constexpr uint64_t kCopyNanos = 50'000;  // only small values are copied by an op (Call::copy)
+constexpr uint64_t kCopyNanos = 50'000;  // of a small value; a record clones at most one larger one (Call::copy)
 
 OpLayout layout_of(OpCode code) {
   const int type = static_cast<uint8_t>(code) / kOpsPerType - 1;

@@ -269,6 +269,11 @@ uint64_t Entry::elements() const {
   return has_compressed_elements() ? compressed_value(*this)->elements() : type_ops(type()).elements(value());
 }
 
+bool Entry::has_few_blocks() const {
+  constexpr uint64_t kBlockBytesMax = uint64_t{1} << 20;  // together
+  return type() == ValueType::list && memory_bytes() <= kBlockBytesMax;
+}
+
 inline Entry::Shape Entry::shape() const {
   const bool compressed = encoding() == Encoding::compressed;
   const size_t beside_key =

@@ -153,6 +153,8 @@ class Entry {
 
   // Its memory with its value, rounded up as allocators do.
   [[nodiscard]] uint64_t memory_bytes() const;
+  // Whether the value consists of so few blocks that it is cloned or freed at once, however many elements it has.
+  [[nodiscard]] bool has_few_blocks() const;
   [[nodiscard]] uint64_t plain_bytes() const;  // the same without compression; never less
   // Starts to load the beginning of the value, which memory_bytes() reads too. Returns whether it is a long string.
   // A while later, load_long_string() starts to load more of such a string.

@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/load_ahead.h"
 #include "engine/keyspace/snapshots.h"
 
 namespace chainring::engine {
@@ -25,7 +24,7 @@ Garbage::~Garbage() {
 
 void Garbage::add(Entry* entry) {
   if (snapshots_ != nullptr && snapshots_->take_if_pinned(entry)) return;
-  if (entry->elements() <= kElementsFreedAtOnceMax) return Entry::destroy(entry);
+  if (entry->elements() <= kElementsFreedAtOnceMax || entry->has_few_blocks()) return Entry::destroy(entry);
   items_.push_back({nullptr, entry, entry->memory_bytes()});
   queued_bytes_ += items_.back().bytes;
 }
@@ -70,7 +69,6 @@ size_t Garbage::free_some_of_value(Item& item, size_t elements_max) {
 size_t Garbage::free_some_of_table(Item& item, size_t elements_max) {
   std::vector<Entry*> entries;
   item.table->take_some(elements_max, entries);
-  for (const Entry* entry : entries) load_ahead(entry);
   size_t freed = 0;
   for (Entry* entry : entries) {
     freed += std::min(entry->elements(), kElementsFreedAtOnceMax);

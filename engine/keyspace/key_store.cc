@@ -439,6 +439,8 @@ void KeyStore::copy(const Key& from, const Key& to) {
   before_change(to);
   const Entry* source = find(from);
   ASSERT(source != nullptr, "a key that is there");
+  constexpr uint64_t kClonedBytesPerNano = 2;
+  count_combination(source->memory_bytes() / kClonedBytesPerNano);
   // The result must not depend on the old target, which a learner may lack [protected-keys].
   if (const Entry* old = find(to); old != nullptr && old->is_protected()) remove(to);
   install(to, Entry::make_copy(context_, to.text, *source));

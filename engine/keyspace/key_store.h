@@ -219,6 +219,7 @@ class KeyStore {
   [[nodiscard]] uint64_t note_changes() const { return note_changes_; }
   // What memory_bytes() counts of keys and elements that are gone.
   // The estimated time of all combinations so far, which the size of their ops does not show [combined-everywhere].
+  // A clone counts as a combination of one source.
   [[nodiscard]] uint64_t combined_nanos() const { return combined_nanos_; }
   void count_combination(uint64_t nanos) { combined_nanos_ += nanos; }
   [[nodiscard]] uint64_t garbage_bytes() const { return garbage_.bytes(); }

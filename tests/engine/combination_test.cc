@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "engine/change/pieces.h"
+#include "engine/keyspace/key_store.h"
 #include "engine/keyspace/undo.h"
 #include "tests/engine/session.h"
 
@@ -81,6 +82,20 @@ TEST_CASE("combine_everywhere: later results of a script count with their bytes"
   head.Line("setbit k 39999 1");
   const size_t bytes = combining_ops(head, "eval for\ti=1,3\tdo\tredis.call('bitop','not','{k}'..i,'k')end 1 k").size();
   CHECK(bytes / 5000 == 2);
+}
+
+TEST_CASE("COPY: a clone counts as work, and the list that it replaces is freed at once", "[combined-everywhere]") {
+  Session member;
+  member.slot = kCombinedSlot;
+  const std::string element(1000, 'v');
+  for (int i = 0; i < 800; ++i) member.Run({"rpush", "list", element});
+  const KeyStore& store = member.database.store();
+  for (int i = 0; i < 3; ++i) {
+    const uint64_t before = store.combined_nanos();
+    CHECK(combining_ops(member, "copy list to replace").size() < 50);
+    CHECK(store.combined_nanos() - before > 100'000);
+    CHECK(store.garbage_bytes() == 0);
+  }
 }
 
 TEST_CASE("combine_everywhere: the previous release gets the result", "[new-behaviour-waits]") {

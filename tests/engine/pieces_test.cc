@@ -115,7 +115,7 @@ constexpr LongCase kLongCases[] = {
     {"rpush k | #", "ltrim k 12000 12010"},
     {"rpush k | #", "rpop k 29000", true},
     {"rpush k | #", "sort k desc store to", true},
-    {"rpush k | #", "copy k to", true},
+    {"rpush k | # so-many-bytes-that-no-member-clones-the-list", "copy k to", true},
     {"sadd k 7", "sadd k | # 7"},
     {"sadd k a | #", "srem k | #"},
     {"sadd k | #", "spop k 20000", true},
@@ -228,12 +228,15 @@ TEST_CASE("is_long: by bytes, by elements, and by what short ops remove", "[shor
   CHECK(rig.follow() == 1);
 }
 
-TEST_CASE("COPY: the ops of a longer list show the work of its members", "[short-records]") {
+TEST_CASE("COPY: the members clone a list of up to 1 MiB, once in a record", "[short-records]") {
   LongChanges rig;
   rig.run("rpush k | #");
   rig.follow();
   rig.run("copy k to");
-  CHECK(rig.ops().size() > size_t{kManyElements} * 4);
+  CHECK(rig.ops().size() < 20);
+  rig.follow();
+  rig.run("eval for\ti=1,3\tdo\tredis.call('copy','k','{k}'..i)end 0");
+  CHECK(rig.ops().size() > 2 * size_t{kManyElements} * 4);
   rig.follow();
 }
 
