@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/load_ahead.h"
 #include "engine/keyspace/snapshots.h"
 
 namespace chainring::engine {
@@ -69,6 +70,7 @@ size_t Garbage::free_some_of_value(Item& item, size_t elements_max) {
 size_t Garbage::free_some_of_table(Item& item, size_t elements_max) {
   std::vector<Entry*> entries;
   item.table->take_some(elements_max, entries);
+  for (const Entry* entry : entries) load_ahead(entry);
   size_t freed = 0;
   for (Entry* entry : entries) {
     freed += std::min(entry->elements(), kElementsFreedAtOnceMax);

@@ -270,8 +270,9 @@ void HashTable<Item>::clear() {
 
 template <class Item>
 void HashTable<Item>::take_some(size_t items_max, std::vector<Item*>& out, uint64_t end) {
-  const size_t first = out.size(), enough = first + items_max;
-  while (taken_below_ != kEndPosition && size_ != 0 && out.size() < enough && taken_below_ < end) {
+  const size_t enough = out.size() + items_max;
+  while (taken_below_ != kEndPosition && size_ != 0) {
+    if (out.size() >= enough || taken_below_ >= end) return;
     const uint64_t hash = taken_below_ << (64 - kPositionBits);
     Segment* home = segment(hash);
     taken_below_ = scan(taken_below_, out);
@@ -281,8 +282,6 @@ void HashTable<Item>::take_some(size_t items_max, std::vector<Item*>& out, uint6
       drop(home);
     }
   }
-  for (size_t i = first; i < out.size(); ++i) load_ahead(out[i]);  // every caller reads them next
-  if (taken_below_ != kEndPosition && size_ != 0) return;
   free_all_segments();
   taken_below_ = 0;
 }
