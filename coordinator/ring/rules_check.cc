@@ -96,7 +96,7 @@ RulesCheck::Progress RulesCheck::progress(const RingState& ring) const {
     progress.slots_left -= count_checked(range, head->second.runs);
   }
   if (const std::string_view why = why_move_waits(ring); !why.empty()) progress.obstacle = why;
-  if (std::ranges::any_of(ring.ranges(), [&](const auto& range) { return ring.lost(range); }))
+  if (ring.has_lost_slots())
     progress.obstacle = "every copy of some slots is lost: restore them or run chainring serve-empty";
   return progress;
 }

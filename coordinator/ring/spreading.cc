@@ -174,7 +174,7 @@ bool Spreader::holds_slots(const RingState& ring, const WorkerCounts& workers) c
   const bool had_home = ring.has_home() || protocol::has_home_rule(ring.key_move().previous_rules);
   if (!had_home || (!ring.is_moving_keys() && settled_revision_ == ring.placement_revision())) return false;
   // No keys can move while slots are lost, and the operator's decision on those may never come.
-  if (std::ranges::any_of(ring.ranges(), [&](const auto& range) { return ring.lost(range); })) return false;
+  if (ring.has_lost_slots()) return false;
   return outgrows_one_chain(ring, workers);
 }
 

@@ -28,6 +28,10 @@ bool RingState::lost(const protocol::TableRange& range) const {
   return !stopped_ && stop_.seal_of(range) == nullptr && members_.all_gone(basis(range));
 }
 
+bool RingState::has_lost_slots() const {
+  return std::ranges::any_of(ranges(), [this](const protocol::TableRange& range) { return lost(range); });
+}
+
 bool RingState::needs_crash_seal(const protocol::TableRange& range) const {
   return !stopped_ && stop_.has_unsealed_log(range) && members_.all_gone(range.chain);
 }

@@ -134,6 +134,7 @@ class RingState {
   [[nodiscard]] bool in_any_chain(MemberId id) const;  // in force or intended
   // Whether every member that held the slots of a range is gone, and no file may have them [last-copy].
   [[nodiscard]] bool lost(const protocol::TableRange& range) const;
+  [[nodiscard]] bool has_lost_slots() const;
   // Whether every member of the range's chain is gone, and one has left a log [memory-before-disk].
   [[nodiscard]] bool needs_crash_seal(const protocol::TableRange& range) const;
   // If the members of all chains were down together and are all gone now, the newest of them; otherwise kNoMember.

@@ -217,11 +217,11 @@ class KeyStore {
   }
   // Grows with each change of a note, in whatever slot.
   [[nodiscard]] uint64_t note_changes() const { return note_changes_; }
-  // What memory_bytes() counts of keys and elements that are gone.
   // The estimated time of all combinations so far, which the size of their ops does not show [combined-everywhere].
   // A clone counts as a combination of one source.
   [[nodiscard]] uint64_t combined_nanos() const { return combined_nanos_; }
   void count_combination(uint64_t nanos) { combined_nanos_ += nanos; }
+  // What memory_bytes() counts of keys and elements that are gone.
   [[nodiscard]] uint64_t garbage_bytes() const { return garbage_.bytes(); }
   [[nodiscard]] uint64_t freeable_bytes() const { return garbage_.queued_bytes(); }
 
