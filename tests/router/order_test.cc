@@ -8,6 +8,7 @@
 #include <deque>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "base/text.h"
 #include "protocol/reply.h"
@@ -34,6 +35,7 @@ constexpr std::array<Slot, 4> kSlots = {0, 1, 8000, 16000};
 struct SlotTruth {
   MemberId head = 1;  // kNoMember between two chains
   Epoch epoch = 1;
+  Epoch heads_since = 1;                    // see Chains::takes_request()
   std::vector<std::string> log;             // every write appends its value
   std::map<uint64_t, std::string> answers;  // by number
   uint64_t answered_below = 0;
@@ -96,7 +98,7 @@ class World {
   // Faults end; everything that waits is served or given up.
   void settle() {
     for (auto& [slot, truth] : truth_) {
-      if (truth.head == kNoMember) truth.head = 1;
+      if (truth.head == kNoMember) give(truth, 1);
     }
     publish();
     for (int i = 0; i < 400; ++i) {
@@ -192,7 +194,7 @@ class World {
   void serve(MemberId member, NodeLink& link, const Arrived& request) {
     SlotTruth& truth = truth_.at(request.header.slot);
     if ((request.header.flags & protocol::kRequestAnyMember) != 0) return read_anywhere(member, link, request, truth);
-    if (truth.head != member || request.header.epoch > truth.epoch ||
+    if (truth.head != member || request.header.epoch > truth.epoch || request.header.epoch < truth.heads_since ||
         (!request.header.has_flow() && link.is_stopped(request.header)))
       return send_back(member, request, ReplyStatus::bounced);
     if (request.header.has_flow() && (link.is_stopped(request.header) || random_.percent(3)))
@@ -278,10 +280,14 @@ class World {
 
   void stop_slot() { truth_.at(kSlots[random_.below(kSlots.size())]).head = kNoMember; }
 
+  void give(SlotTruth& truth, MemberId head) {
+    truth.epoch = ++epoch_;
+    if (std::exchange(truth.head, head) != head) truth.heads_since = truth.epoch;
+  }
+
   void hand_over() {
     SlotTruth& truth = truth_.at(kSlots[random_.below(kSlots.size())]);
-    truth.head = static_cast<MemberId>(1 + random_.below(kNodes));
-    truth.epoch = ++epoch_;
+    give(truth, static_cast<MemberId>(1 + random_.below(kNodes)));
     if (random_.percent(70)) publish();  // otherwise the router learns of it later
   }
 
