@@ -220,8 +220,9 @@ void Clients::resume(Client& client) {
   client.resumed_at = now_.mono;
   const Outcome outcome = serve(client);
   ASSERT(outcome == Outcome::handled, "no peer is held back");
-  if (!client.state.stalled && !client.state.dead && !client.state.closing)
-    env_.transport.set_reading(client.conn, true);
+  if (client.state.stalled || client.state.dead) return;
+  if (client.replies.pending() == 0) connections_->end_delay(client);
+  if (!client.state.closing) env_.transport.set_reading(client.conn, true);
 }
 
 // A pipeline that is called may find the turn used up. It keeps its call until it has had a turn [short-backlog].

@@ -181,8 +181,10 @@ void Connections::count_errors(Client& client, uint64_t position, std::string_vi
     latency_.note(protocol::command(command).has(protocol::kFast) ? "fast-command" : "command", {}, duration);
   });
   client.window.advance(client.replies.head(), client.replies.pending(), took, env_.now.mono);
-  // The replies to a pipeline come from several nodes. They leave in one packet, as they would from Redis.
-  if (client.state.stalled ? client.holds.has(HoldReason::commit) : client.arrivals.is_within_pipeline()) {
+  // The replies to a pipeline leave in one packet, as they would from Redis, although they come from several nodes, or
+  // their requests run one by one.
+  if (client.state.stalled ? client.holds.only_keep_order() && !env_.transport.input(client.conn).empty()
+                           : client.arrivals.is_within_pipeline()) {
     client.state.output_delayed = true;
     env_.transport.delay_output(client.conn, added);
   } else {
@@ -292,7 +294,7 @@ void Connections::check_output(Client& client) {
 [[gnu::noinline]] void Connections::hold(Client& client, HoldReason reason) {
   if (reason == HoldReason::pause && !client.holds.has(reason)) ++paused_;
   client.holds.add(reason);
-  end_delay(client);
+  if (!client.holds.only_keep_order()) end_delay(client);
   // While it waits for a link, the client is read until it sends more, to see if it leaves [abandoned-reads].
   if (!std::exchange(client.state.stalled, true) && reason != HoldReason::link)
     env_.transport.set_reading(client.conn, false);

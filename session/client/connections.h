@@ -107,6 +107,7 @@ class Connections {
   // Holds the client until its requests are answered. Their replies wait for the rest of the pipeline, unless there are
   // `older_output` bytes before them.
   void hold_for_commit(Client& client, size_t older_output);
+  void end_delay(Client& client);                   // lets the replies leave that wait for the rest of a pipeline
   void release(Client& client, HoldReason reason);  // does nothing without such a hold
   void hold_for_backlog(Client& client) {
     if (client.window.is_full(client.replies.pending())) hold_for_window(client);
@@ -215,7 +216,6 @@ class Connections {
   [[nodiscard]] std::string_view fail_as_redis(Client& client, uint64_t position, std::string_view error);
   void count_errors(Client& client, uint64_t position, std::string_view reply);
   void push_to(Client& client, const auto& bytes, std::optional<uint64_t> behind);
-  void end_delay(Client& client);
   void hold_for_window(Client& client);
   [[nodiscard]] bool queue_pipeline(Client& client, size_t requests);
   void note_long_reply(Client& client, size_t bytes);

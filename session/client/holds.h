@@ -44,6 +44,11 @@ class Holds {
  public:
   [[nodiscard]] bool any() const { return total_ != 0; }
   [[nodiscard]] bool has(HoldReason reason) const { return counts_[static_cast<size_t>(reason)] != 0; }
+  // Whether the client waits for nothing but the replies to its own requests.
+  [[nodiscard]] bool only_keep_order() const {
+    const auto count = [this](HoldReason reason) { return counts_[static_cast<size_t>(reason)]; };
+    return total_ == count(HoldReason::order) + count(HoldReason::execution) + count(HoldReason::commit);
+  }
   void add(HoldReason reason) {
     ++counts_[static_cast<size_t>(reason)];
     ++total_;

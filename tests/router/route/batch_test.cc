@@ -1,5 +1,6 @@
 // Requests travel to a node in batches, and the answers to writes come back in batches.
 #include "protocol/wire/batch.h"
+#include "base/text.h"
 #include "tests/router/rig.h"
 
 #include <catch2/catch.hpp>
@@ -57,6 +58,21 @@ TEST_CASE("Router: a reply waits for the rest of its pipeline, but not for a lat
   arrived = rig.requests(1);
   rig.reply(1, arrived.at(0).header.id, "+OK\r\n");
   CHECK_FALSE(rig.transport.is_delayed(client));
+}
+
+TEST_CASE("Router: the replies to requests that run one by one wait for the last complete one") {
+  test::Rig rig;
+  rig.publish(rig.table({1}));
+  const ConnId client = rig.connect();
+  const std::string_view rest = GENERATE("", "GET incomplete");
+  rig.send(client, concat("WATCH a\r\nWATCH b\r\nWATCH c\r\n", rest));
+  for (const bool is_last : {false, false, true}) {
+    const std::vector<test::Arrived> arrived = rig.requests(1);
+    REQUIRE(arrived.size() == 1);
+    rig.reply(1, arrived[0].header.id, "$4\r\nmark\r\n");
+    CHECK(rig.transport.is_delayed(client) == !is_last);
+  }
+  CHECK(rig.read(client) == "+OK\r\n+OK\r\n+OK\r\n");
 }
 
 }  // namespace chainring::router
