@@ -1,6 +1,7 @@
 #include "protocol/users/user.h"
 
 #include <openssl/crypto.h>
+#include <openssl/evp.h>
 #include <openssl/sha.h>
 
 #include <algorithm>
@@ -92,9 +93,9 @@ std::string quoted_in_selector(const std::string& rule) {
 
 std::string hash_password(std::string_view password) {
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
-  const unsigned char* const made =
-      SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(), digest.data());
-  ASSERT(made != nullptr, "SHA-256 is always available");
+  static const EVP_MD* const sha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);  // this takes longer than a digest
+  const int made = EVP_Digest(password.data(), password.size(), digest.data(), nullptr, sha256, nullptr);
+  ASSERT(made == 1, "SHA-256 is always available");
   return hex_of_bytes(digest);
 }
 

@@ -32,9 +32,12 @@ protocol::UserRef Logins::user_named(std::string_view name) const {
     const std::string_view password = env_.settings.text(setting);
     if (!password.empty()) append_text(line, " #", protocol::hash_password(password));
   }
-  Result<protocol::User> user = protocol::User::parse(concat(line, " ~* &* +@all"));
-  ASSERT(user.ok(), "these rules are valid");
-  return std::make_shared<const protocol::User>(*std::move(user));
+  if (line != implied_default_.line) {
+    Result<protocol::User> user = protocol::User::parse(concat(line, " ~* &* +@all"));
+    ASSERT(user.ok(), "these rules are valid");
+    implied_default_ = {std::move(line), std::make_shared<const protocol::User>(*std::move(user))};
+  }
+  return implied_default_.user;
 }
 
 bool Logins::log_in(Client& client, std::string_view name, std::string_view password) {

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <map>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -46,6 +47,10 @@ class Logins {
   Connections& connections_;
   std::multimap<Micros, ClientId> delays_;  // by their end
   std::vector<ClientId> newly_limited_;
+  mutable struct {
+    std::string line;
+    protocol::UserRef user;
+  } implied_default_;  // what user_named() has last made from the settings
 };
 
 }  // namespace chainring::session

@@ -192,20 +192,18 @@ void histogram(CommandContext& call) {
   call.clients.statistics().add_up();
   const Counters& counters = call.clients.statistics().counters();
   std::vector<const protocol::CommandSpec*> shown;
-  const auto add = [&](const protocol::CommandSpec& command) {
-    const bool known = std::find(shown.begin(), shown.end(), &command) != shown.end();
-    if (!known && counters.durations_of(command.id) != nullptr) shown.push_back(&command);
-  };
-  for (const std::string_view name : call.args.subspan(2)) {
-    for (const protocol::CommandSpec& row : protocol::command_table()) {
-      const bool inside = row.name.size() > name.size() && row.name[name.size()] == '|' &&
-                          equals_ignoring_case(row.name.substr(0, name.size()), name);
-      if (inside || equals_ignoring_case(row.name, name)) add(row);
+  const auto add = [&](std::string_view name) {
+    // The table is sorted, so a command's subcommands are among the rows that begin with its name.
+    const std::span<const protocol::CommandSpec> table = protocol::command_table();
+    auto row = std::ranges::lower_bound(table, name, {}, &protocol::CommandSpec::name);
+    for (; row != table.end() && row->name.starts_with(name); ++row) {
+      const bool is_named = call.args.size() == 2 || row->name == name || row->name[name.size()] == '|';
+      if (is_named && counters.durations_of(row->id) != nullptr && !std::ranges::contains(shown, &*row))
+        shown.push_back(&*row);
     }
-  }
-  if (call.args.size() == 2) {
-    for (const protocol::CommandSpec& row : protocol::command_table()) add(row);
-  }
+  };
+  for (const std::string_view name : call.args.subspan(2)) add(to_lower(name));
+  if (call.args.size() == 2) add("");
   call.reply.map(shown.size());
   for (const protocol::CommandSpec* const command : shown) {
     call.reply.bulk(command->name);
