@@ -1,9 +1,13 @@
 #include "io/net/network.h"
 
+#include <poll.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
+#include <utility>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -14,6 +18,7 @@ namespace chainring::io {
 namespace {
 
 constexpr Micros kConnectTimeout = 5 * kMicrosPerSecond;
+constexpr Micros kFlushTimeout = 5 * kMicrosPerSecond;  // for the output of a connection that is closed
 constexpr Micros kLingerTimeout = 1 * kMicrosPerSecond;
 
 // Where cores are scarce, an event loop gets three times the CPU time of a thread with this nice value. With a higher
@@ -22,6 +27,97 @@ constexpr int kClientHandshakeNiceness = 5;
 
 constexpr unsigned kIndexBits = 24;
 constexpr uint64_t kIndexMask = (uint64_t{1} << kIndexBits) - 1;
+
+using Stage = TlsLayer::Stage;
+using Reason = TlsFailure::Reason;
+
+constexpr char kHandshakeRecord = 22;  // the first byte of TLS; neither RESP nor HTTP begins with it
+constexpr char kHandshakeFailureAlert = 40;
+constexpr char kUnknownKeyAlert = 115;
+// Before it is answered, a client sends one record, and at most some early data, which is refused.
+constexpr size_t kWaitingBytesMax = 2 * kRecordTextBytesMax + 1024;
+constexpr size_t kTextSpaceBytesMin = 4096;
+// Closing thousands of connections in one turn would cost a node its lease.
+constexpr int64_t kShutOutAtOnceMax = 128;
+constexpr Micros kShutOutInterval = 10 * kMicrosPerMilli;
+
+// A fatal alert before any key exists. The socket is new, so the system has room for it.
+void send_alert(int socket, char alert) {
+  const std::array<char, 7> record = {21, 3, 3, 0, 2, 2, alert};
+  static_cast<void>(::send(socket, record.data(), record.size(), MSG_NOSIGNAL));
+}
+
+constexpr Micros kMeasureIntervalMin = 5 * kMicrosPerMilli;
+constexpr Micros kMeasureIntervalMax = 200 * kMicrosPerMilli;  // a slow reader shows its progress this often
+constexpr Micros kMeasureIntervalPerConnection = 15;
+
+// A sender that is held back since then doubles its pause after each attempt. Returns when that pause ends at the
+// latest.
+Micros end_of_backoff(Micros since, Micros now) {
+  constexpr Micros kFirstPause = kMicrosPerSecond, kPauseMax = 120 * kMicrosPerSecond;
+  return now + std::min(2 * (now - since), kPauseMax) + kFirstPause;
+}
+
+// A small change is not worth a system call.
+bool is_near(size_t size, size_t wanted) { return size >= wanted - wanted / 8 && size <= wanted + wanted / 8; }
+
+// The kernel takes a whole packet of up to 64 KiB however low its limit is, so a small limit needs small sends.
+void set_send_limit(Connection& connection, size_t limit) {
+  if (is_near(connection.use.send_limit, limit)) return;
+  connection.use.send_limit = limit;
+  connection.send_bytes_max = limit != 0 && limit < kOutputLowWater ? limit : kSendBytesMax;
+  limit_unsent(connection.fd.number(), connection.is_tcp, limit == 0 && !connection.is_tcp ? kUsualBufferBytes : limit);
+}
+
+// With 0, the buffer gets its former size, and the kernel tunes it again.
+void set_receive_size(Connection& connection, size_t size) {
+  SocketUse& use = connection.use;
+  const int fd = connection.fd.number();
+  if (size == 0) {
+    if (use.tuned_size == 0) return;
+    fix_receive_buffer(fd, std::max(std::exchange(use.tuned_size, 0), use.queues.receive_size));
+    return release_receive_buffer(fd);
+  }
+  if (use.tuned_size != 0 && is_near(use.queues.receive_size, size)) return;
+  if (use.tuned_size == 0) use.tuned_size = std::max(use.queues.receive_size, kUsualBufferBytes);
+  use.queues.receive_size = size;
+  fix_receive_buffer(fd, size);
+}
+
+void measure(Connection& connection, Micros now) {
+  SocketUse& use = connection.use;
+  const SocketQueues before = std::exchange(use.queues, socket_queues(connection.fd.number()));
+  const bool may_be_sending = !connection.reading || use.unmeasured + before.received != 0;
+  if (use.tuned_size != 0 && may_be_sending) use.resumes_by = end_of_backoff(use.limited_at, now);
+  use.unmeasured = 0;
+  if (!connection.is_link() && use.queues.sent < before.sent)
+    connection.note_read_by_peer(before.sent - use.queues.sent);
+  if (use.cut_at == kNever) return;
+  if (use.queues.drops != before.drops) use.resends_by = end_of_backoff(use.cut_at, now);
+  if (use.tuned_size == 0 && use.resends_by < now) use.cut_at = kNever;
+}
+
+constexpr size_t kSpareOutputsMax = 64;
+constexpr size_t kSpareOutputBytesMax = 64 * 1024;
+const size_t kInlineCapacity = std::string().capacity();
+
+// Whether a copy costs more than a system call. A stored string fills its memory, and is seldom in the processor's
+// cache.
+bool is_costly_to_copy(std::string_view bytes) {
+  if (bytes.size() <= 2 * kUnsharedBytesMax) return false;
+  const std::shared_ptr<const OfferedMemory> owner = OfferedMemory::owner_of(bytes);
+  return owner != nullptr && bytes.size() >= owner->offered_bytes() / 2;
+}
+
+bool has_failed(int socket) {
+  pollfd asked{socket, 0, 0};
+  return ::poll(&asked, 1, 0) > 0;
+}
+
+Connection::Received outcome_of(int result) {
+  if (result > 0) return Connection::Received::bytes;
+  return result == 0 ? Connection::Received::end : Connection::Received::failed;
+}
 
 }  // namespace
 
@@ -120,6 +216,185 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
   closed_.clear();
 }
 
+// ---- waiting
+
+void Network::open_ring() {
+  ring_trouble_.clear();
+  if (!options_.ring) return;
+  Result<std::unique_ptr<SocketRing>> ring = SocketRing::open(pool_, poller_.open_descriptor());
+  if (ring.ok()) {
+    ring_ = *std::move(ring);
+  } else {
+    ring_trouble_ = ring.status().message();
+    poller_.close_descriptor();
+  }
+}
+
+int Network::wake_descriptor() {
+  if (!wake_fd_.is_open()) {
+    wake_fd_ = Fd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+    ASSERT(wake_fd_.is_open(), "the system has a descriptor left at the start");
+    watch_wake_descriptor();
+  }
+  return wake_fd_.number();
+}
+
+// Both ways report each write, so nobody has to read the counter.
+void Network::watch_wake_descriptor() {
+  if (ring_ != nullptr) return ring_->wake_on(wake_fd_.number());
+  wake_watch_.emplace(poller_, wake_fd_.number(), [](int) {}).set(EV_READ | EV_ET);
+}
+
+void Network::wait(Micros at_most) {
+  if (ring_ == nullptr) return poller_.wait(at_most);
+  ask_ring();
+  ring_->replace_blocks(!has_much_input());
+  if (!take_from_ring(at_most)) return;
+  if (ring_->may_have_backlog() && now_ >= pass_backlog_at_) return pass_backlog();
+  if (ring_->has_other_events()) poller_.wait(0);
+}
+
+// Links and listeners must not wait in the ring behind thousands of clients [oldest-passes]. The ring receives only
+// during a wait, so the bytes of a link stay in order.
+[[gnu::noinline]] void Network::pass_backlog() {
+  constexpr Micros kPassBacklogEvery = 5 * kMicrosPerMilli;
+  constexpr Micros kRoundEvery = 2 * kMicrosPerMilli;
+  constexpr Micros kRoundsMax = 16;
+  // After a long turn, more is fetched. Otherwise new clients would time out before they are read.
+  const Micros late_by = read_mono() - now_;
+  pass_backlog_at_ = now_ + kPassBacklogEvery;
+  for (Micros rounds = std::min(late_by / kRoundEvery, kRoundsMax); rounds > 0 && ring_->may_have_backlog(); --rounds) {
+    if (!take_from_ring(0)) return;
+  }
+  for (const ConnId id : std::vector(links_)) {
+    Connection* const link = find(id);
+    if (link == nullptr || link->state != Connection::State::open || link->is_in_handshake()) continue;
+    if (link->reading && !link->peer_ended && link->held_bytes == 0 && link->input_event_turn != turn_) receive(*link);
+  }
+  poller_.wait(0);
+}
+
+// Only now, since views of the input were valid until the end of the turn.
+void Network::take_held_blocks() {
+  for (const ConnId conn : to_receive_) {
+    Connection* const connection = find_any(conn);
+    if (connection == nullptr || connection->held_bytes == 0 || connection->state != Connection::State::open) continue;
+    take_block(*connection, std::move(connection->held), std::exchange(connection->held_bytes, 0));
+  }
+}
+
+void Network::ask_ring() {
+  take_held_blocks();  // it may close connections, so it comes before their sends
+  std::erase_if(leaving_, [](const Leaving& one) { return one.connection->state == Connection::State::closed; });
+  for (size_t i = 0; i < leaving_.size(); ++i) {
+    const Connection& connection = *leaving_[i].connection;
+    leaving_[i].result = static_cast<ssize_t>(connection.next_output().size());  // unless the ring says otherwise
+    ring_->send(i, connection.fd.number(), connection.next_output());
+  }
+  for (const ConnId conn : to_cancel_) ring_->cancel_receive(conn);
+  to_cancel_.clear();
+  for (const ConnId conn : to_receive_) {
+    Connection* const connection = find_any(conn);
+    if (connection == nullptr) continue;
+    if (!connection->wants_input && !connection->is_in_handshake()) {
+      connection->receiving = false;  // the process has stopped reading in this turn, so the input stays in the kernel
+    } else if (connection->expected_bytes() > SocketRing::kReceivedBytesMax && connection->tls == nullptr) {
+      ring_->await_input(conn, connection->fd.number());  // long input would be copied out of the ring's block
+    } else {
+      ring_->receive(conn, connection->fd.number());
+    }
+  }
+  to_receive_.clear();
+}
+
+// Waits for completions and handles them. Returns false if some were lost. The network then stops using the ring.
+bool Network::take_from_ring(Micros wait_at_most) {
+  ring_->wait(wait_at_most);
+  if (ring_->has_lost_any()) {
+    leave_ring();
+    return false;
+  }
+  for (const SocketRing::Unsent& unsent : ring_->unsent()) leaving_[unsent.send].result = unsent.result;
+  for (const auto& [connection, result] : leaving_) {
+    const size_t unsent = connection->unsent();
+    on_sent(*connection, unsent, connection->note_sent(result));
+  }
+  leaving_.clear();
+  for (SocketRing::Received& received : ring_->received()) on_ring_received(received);
+  return true;
+}
+
+// Whose bytes were lost is unknown, so that no stream can be trusted any more.
+void Network::leave_ring() {
+  size_t ended = 0;
+  for (size_t i = 0; i < connections_.size(); ++i) {
+    Connection* const connection = connections_[i].get();
+    if (connection == nullptr || connection->state == Connection::State::connecting) continue;
+    close_with_event(*connection);
+    ++ended;
+  }
+  leaving_.clear();
+  to_receive_.clear();
+  to_cancel_.clear();
+  ring_.reset();
+  open_ring();
+  if (wake_fd_.is_open()) watch_wake_descriptor();
+  log_.warning(
+      concat("io_uring lost socket completions because the kernel was out of memory; connections closed: ", ended));
+}
+
+void Network::on_ring_received(SocketRing::Received& received) {
+  Connection* const connection = find_any(received.conn);
+  if (connection == nullptr) return pool_.give(std::move(received.block));
+  connection->receiving = false;
+  if (received.result == -ENOBUFS) {  // the input is long, or many connections had something at once
+    if (connection->wants_input || connection->is_in_handshake()) receive(*connection);
+  } else if (connection->state != Connection::State::open) {
+    pool_.give(std::move(received.block));
+    on_discarded(*connection, outcome_of(received.result));
+  } else if (!connection->reading && !connection->is_in_handshake()) {
+    // set_reading(false) came too late. An end or an error is found again by the next receive.
+    connection->held = std::move(received.block);
+    connection->held_bytes = static_cast<size_t>(std::max(received.result, 0));
+    if (received.result > 0) connection->held = pool_.cut(std::move(connection->held), 0, connection->held_bytes);
+  } else if (received.result <= 0) {
+    on_received(*connection, outcome_of(received.result));
+  } else {
+    take_block(*connection, std::move(received.block), static_cast<size_t>(received.result));
+  }
+  if (connection->state != Connection::State::closed) update_watch(*connection);
+}
+
+void Network::take_block(Connection& connection, Block block, size_t count) {
+  if (connection.tls != nullptr) return take_block_of_records(connection, std::move(block), count);
+  if (!has_room_for_input(connection, connection.growth_by(block, count))) return;
+  const size_t capacity_before = connection.input.capacity(), size_before = connection.input.size();
+  const bool is_full = count == block.size;
+  connection.take(std::move(block), count, pool_);
+  // More is likely to wait. Whatever else this finds, the ring finds it again, in the next turn.
+  if (is_full && !has_much_input()) {
+    limit_read(connection);
+    static_cast<void>(connection.receive(pool_));
+  }
+  input_capacity_ += connection.input.capacity() - capacity_before;
+  note_input(connection, size_before);
+  queue_input_event(connection);
+}
+
+void Network::take_block_of_records(Connection& connection, Block block, size_t count) {
+  const bool is_full = count == block.size;
+  take_records(connection, {block.memory.get(), count});
+  pool_.give(std::move(block));
+  if (!is_full || connection.state != Connection::State::open || connection.tls == nullptr) return;
+  if (connection.is_in_handshake() || connection.tls->has_ended || has_much_input()) return;
+  limit_read(connection);
+  // More is likely to wait. The end must not be found here, because the process has not seen the last input yet.
+  Block more = pool_.take(kBlockBytesMax);
+  if (connection.receive_into(more, count) == Connection::Received::bytes)
+    decrypt(connection, {more.memory.get(), count});
+  pool_.give(std::move(more));
+}
+
 // ---- listening
 
 Result<uint16_t> Network::listen(const Address& address) {
@@ -133,6 +408,15 @@ Result<uint16_t> Network::listen(const Address& address) {
   return port;
 }
 
+Result<uint16_t> Network::listen_for_tls(const Address& address) {
+  ASSERT(options_.tls != nullptr, "only a Network with credentials has a port for TLS alone");
+  Result<Listener> listener = options_.open_listener(address);
+  if (!listener) return listener.status();
+  tls_ports_.push_back(listener->port);
+  acceptor_.add(std::move(listener->fd), listener->port);
+  return listener->port;
+}
+
 bool Network::on_accepted(Accepted accepted) {
   Connection& connection = add(std::move(accepted.fd), std::move(accepted.peer), Connection::State::open);
   connection.accepted_at = accepted.listener_port;
@@ -143,6 +427,17 @@ bool Network::on_accepted(Accepted accepted) {
   watch_readable(connection, true);
   queue_event(NetEvent::Kind::accepted, connection.id);
   return is_surplus(connection);
+}
+
+bool Network::is_surplus(const Connection& connection) const {
+  if (connection.fd.number() < others_below_) return false;
+  return connection.fd.number() >= options_.accepts_below ||
+         (connection.accepted_at != 0 && connection.accepted_at != favoured_port_);
+}
+
+bool Network::is_surplus(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection != nullptr && is_surplus(*connection);
 }
 
 // ---- connecting
@@ -216,6 +511,733 @@ void Network::dial(Connection& connection, const SocketAddress& address) {
   watch_readable(connection, connection.reading);
   queue_event(NetEvent::Kind::connected, connection.id);
   if (connection.unsent() > 0) flush(connection);
+}
+
+// ---- input
+
+[[gnu::flatten]] void Network::on_ready(Connection& connection, int events) {
+  if (connection.state == Connection::State::connecting) return finish_connect(connection);
+  if (connection.peer_ended && has_failed(connection.fd.number()) && !outlives_failure(connection)) return;
+  if ((events & EV_READ) != 0 && !connection.peer_ended) receive(connection);
+  if (connection.state == Connection::State::closed || !connection.waits_for_writable || (events & EV_WRITE) == 0)
+    return;
+  watch_writable(connection, false);
+  must_send_later(connection) ? schedule_flush(connection) : flush(connection);
+}
+
+void Network::receive(Connection& connection) {
+  if (connection.state != Connection::State::open) return on_discarded(connection, connection.discard());
+  if (has_much_input() || connection.read_bytes_max != kBlockBytesMax) [[unlikely]]
+    limit_read(connection);
+  if (connection.tls != nullptr) return receive_records(connection);
+  if (!has_room_for_input(connection, connection.growth())) return;
+  const size_t capacity_before = connection.input.capacity(), size_before = connection.input.size();
+  const Connection::Received received = connection.receive(pool_);
+  input_capacity_ += connection.input.capacity() - capacity_before;
+  note_input(connection, size_before);
+  on_received(connection, received);
+}
+
+// Closes the connection when there is none.
+bool Network::has_room_for_input(Connection& connection, size_t more_bytes) {
+  if (input_capacity_ + more_bytes <= options_.input_bytes_max) return true;
+  close_for_its_input(connection);
+  return false;
+}
+
+[[gnu::noinline]] void Network::close_for_its_input(Connection& connection) {
+  log_.stranger_warning(concat("closing the connection of ", connection.peer_name,
+                               ": the input of all connections reached ", options_.input_bytes_max, " bytes"));
+  close_with_event(connection);
+}
+
+void Network::on_received(Connection& connection, Connection::Received received) {
+  const bool is_over = received == Connection::Received::end || received == Connection::Received::failed;
+  if (is_over && put_off_end(connection)) return;
+  if (is_over && connection.is_in_handshake()) {
+    if (connection.tls->stage == TlsLayer::Stage::on_thread) return;  // the next receive finds the end again
+    return fail_handshake(connection, {TlsFailure::Reason::closed, "it has closed the connection"});
+  }
+  switch (received) {
+    case Connection::Received::bytes:
+      queue_input_event(connection);
+      break;
+    case Connection::Received::nothing:
+      release_input(connection);
+      break;
+    case Connection::Received::end:
+      on_input_end(connection);
+      break;
+    case Connection::Received::failed:
+      if (outlives_failure(connection)) on_input_end(connection);
+      break;
+  }
+}
+
+// The end of a link is never put off, because a failover may be waiting for it.
+[[gnu::noinline]] bool Network::put_off_end(Connection& connection) {
+  if (connection.is_link()) return false;
+  if (++ends_in_turn_ <= options_.ends_per_turn_max) return false;
+  connection.end_is_put_off = true;
+  put_off_ends_.push_back(connection.id);
+  update_watch(connection);
+  return true;
+}
+
+// The next receive finds their ends again.
+[[gnu::noinline]] void Network::resume_ends() {
+  for (size_t i = 0; i < options_.ends_per_turn_max && !put_off_ends_.empty(); ++i) {
+    if (Connection* const connection = find_any(put_off_ends_.front())) {
+      connection->end_is_put_off = false;
+      update_watch(*connection);
+    }
+    put_off_ends_.pop_front();
+  }
+}
+
+[[gnu::noinline]] void Network::on_input_end(Connection& connection) {
+  if (!connection.half_close_allowed) return close_with_event(connection);
+  connection.peer_ended = true;
+  update_watch(connection);
+  queue_event(NetEvent::Kind::ended, connection.id);
+}
+
+void Network::allow_half_close(ConnId conn, bool allowed) {
+  Connection* connection = find(conn);
+  if (connection == nullptr) return;
+  connection->half_close_allowed = allowed;
+  if (!allowed && (connection->peer_ended || connection->is_broken)) close_with_event(*connection);
+}
+
+[[gnu::noinline]] void Network::on_discarded(Connection& connection, Connection::Received received) {
+  if (received == Connection::Received::bytes || received == Connection::Received::nothing) return;
+  const bool failed = received == Connection::Received::failed;
+  if (failed || connection.state == Connection::State::lingering) return close_silently(connection);
+  connection.peer_ended = true;  // the peer may have closed only its sending side, and still read our output
+  update_watch(connection);
+}
+
+[[gnu::flatten]] std::string_view Network::input(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? std::string_view() : connection->input.bytes();
+}
+
+[[gnu::flatten]] void Network::consume(ConnId conn, size_t bytes) {
+  Connection* connection = find(conn);
+  if (connection == nullptr) {
+    ASSERT(bytes == 0, "a dead connection has no input to consume");
+    return;
+  }
+  connection->input.consume(bytes);
+  // A client that is held keeps the beginning of its next request, which must not keep a large block.
+  const bool may_shrink = connection->input.size() == 0 || (!connection->reading && !connection->is_link());
+  if (!may_shrink || connection->in_emptied_list) return;
+  if (ring_ == nullptr && connection->is_link() && connection->input.capacity() <= kBlockBytesMin) return;
+  connection->in_emptied_list = true;
+  emptied_.push_back(connection);
+}
+
+[[gnu::flatten]] void Network::set_reading(ConnId conn, bool reading) {
+  Connection* connection = find(conn);
+  if (connection == nullptr || connection->reading == reading) return;
+  connection->reading = reading;
+  // The next read announces the window, so the buffer has to grow before it.
+  if (reading && connection->use.tuned_size != 0) limit_buffers(*connection);
+  if (connection->state == Connection::State::open) watch_readable(*connection, reading);
+  if (reading && connection->input.size() + connection->held_bytes > 0) queue_input_event(*connection);
+}
+
+UnreadInput Network::unread_input(ConnId conn) const {
+  const Connection* const connection = find(conn);
+  if (connection == nullptr) return {};
+  const SocketUse& use = connection->use;
+  return {use.has_ended, std::max(use.resends_by, use.resumes_by)};
+}
+
+void Network::probe_after(ConnId conn, int seconds) {
+  if (const Connection* connection = find(conn)) keep_alive(connection->fd.number(), seconds);
+}
+
+void Network::release_input(Connection& connection) {
+  const size_t capacity_before = connection.input.capacity();
+  connection.input.release_if_empty(pool_);
+  if (!connection.reading && has_much_input()) connection.input.shrink_to_fit(pool_);
+  input_capacity_ -= capacity_before - connection.input.capacity();
+}
+
+// ---- output
+
+[[gnu::flatten]] std::string* Network::output(ConnId conn) {
+  Connection* connection = find(conn);
+  if (connection == nullptr) return nullptr;
+  return connection->in_flush_list ? &connection->output : begin_output(*connection);
+}
+
+[[gnu::noinline, gnu::flatten]] std::string* Network::begin_output(Connection& connection) {
+  if (connection.output.capacity() <= kInlineCapacity && connection.output.empty() && !spare_outputs_.empty()) {
+    connection.output.swap(spare_outputs_.back());
+    spare_outputs_.pop_back();
+  }
+  schedule_flush(connection);
+  return &connection.output;
+}
+
+[[gnu::flatten]] void Network::write(ConnId conn, std::string_view bytes) {
+  std::string* const out = output(conn);
+  if (out == nullptr) return;
+  if (bytes.size() > kUnsharedBytesMax) return write_long(*find(conn), bytes);
+  out->append(bytes);
+}
+
+// Short output stays in one buffer, because the ring sends only one, and TLS makes a record of each.
+[[gnu::noinline]] void Network::write_long(Connection& connection, std::string_view bytes) {
+  const bool is_short = connection.unsent() + bytes.size() <= kOutputLowWater;
+  if (is_short && (connection.tls != nullptr || !is_costly_to_copy(bytes)))
+    return static_cast<void>(connection.output.append(bytes));
+  if (connection.waits_for_writable) return connection.append_shared(SharedBytes(bytes));
+  // The bytes are likely to leave in this turn, so they can be sent from the buffer in which they have arrived.
+  connection.append_shared(SharedBytes::borrow(bytes));
+  if (borrowers_.empty() || borrowers_.back() != connection.id) borrowers_.push_back(connection.id);
+}
+
+void Network::write_common(ConnId conn, const SharedBytes& bytes) {
+  Connection* const connection = find(conn);
+  if (connection == nullptr) return;
+  connection->append_common(bytes);
+  if (!connection->in_flush_list) schedule_flush(*connection);
+}
+
+[[gnu::flatten]] size_t Network::output_memory(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? 0 : connection->output_memory();
+}
+
+// A slow reader must not keep more memory alive than unsent() says.
+[[gnu::noinline]] void Network::end_borrowing() {
+  for (const ConnId conn : borrowers_) {
+    if (Connection* const connection = find_any(conn)) connection->copy_borrowed();
+  }
+  borrowers_.clear();
+}
+
+void Network::seal_output(ConnId conn) {
+  Connection* const connection = find(conn);
+  if (connection != nullptr && connection->unsent() > kOutputLowWater) connection->seal_output();
+}
+
+void Network::delay_output(ConnId conn, size_t bytes) {
+  Connection* const connection = find(conn);
+  if (connection == nullptr || connection->delayed_until != 0 || connection->unsent() != bytes) return;
+  connection->delayed_until = now_ + kOutputDelayMax;
+  schedule_flush(*connection);
+}
+
+void Network::end_delay(ConnId conn) {
+  if (Connection* const connection = find(conn)) connection->delayed_until = 0;
+}
+
+[[gnu::flatten]] size_t Network::unsent(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? 0 : connection->unsent();
+}
+
+uint64_t Network::backlog_sent(ConnId conn) const {
+  const Connection* connection = find(conn);
+  return connection == nullptr ? 0 : connection->backlog_sent();
+}
+
+void Network::flush(Connection& connection) {
+  if (connection.state == Connection::State::connecting || connection.waits_for_writable) return;
+  if (connection.is_in_handshake()) {
+    if (!send_handshake(connection)) close_with_event(connection);
+    return;
+  }
+  if (!connection.has_output()) return on_output_sent(connection);
+  const size_t unsent = connection.unsent();
+  if (unsent > kOutputLowWater) connection.awaits_drained = true;
+  // The end of the stream leaves in one packet with the last reply. A client then cannot see the reply, take the
+  // connection for open, and send another request on it. begin_lingering_close() pushes that packet out.
+  const bool shutdown_follows = connection.state == Connection::State::flushing && !connection.peer_ended &&
+                                !is_surplus(connection) && connection.sends_all_at_once();
+  const Connection::Sent sent = connection.send(shutdown_follows);
+  sent_in_turn_ += unsent - connection.unsent();
+  note_traffic(connection, unsent - connection.unsent());
+  on_sent(connection, unsent, sent);
+}
+
+void Network::on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent) {
+  switch (sent) {
+    case Connection::Sent::all:
+      return on_output_sent(connection);
+    case Connection::Sent::part:
+      if (connection.state == Connection::State::flushing && connection.unsent() < unsent_before) {
+        set_deadline(connection, kFlushTimeout);  // the other end still reads
+      }
+      return watch_writable(connection, true);
+    case Connection::Sent::failed:
+      return on_send_failed(connection);
+  }
+}
+
+[[gnu::noinline]] void Network::on_send_failed(Connection& connection) {
+  if (!outlives_failure(connection)) return;
+  connection.discard_output();
+  on_output_sent(connection);
+}
+
+void Network::on_output_sent(Connection& connection) {
+  recycle_output(connection);
+  if (connection.state == Connection::State::flushing) return begin_lingering_close(connection);
+  if (!connection.awaits_drained) return;
+  connection.awaits_drained = false;
+  queue_event(NetEvent::Kind::drained, connection.id);
+}
+
+// A client without waiting output keeps no buffer. Links are few and busy, so they keep a small one.
+void Network::recycle_output(Connection& connection) {
+  connection.output.clear();
+  connection.sent = 0;
+  const size_t capacity = connection.output.capacity();
+  if (capacity <= kBlockBytesMin && connection.is_link()) return;
+  if (capacity > kSpareOutputBytesMax || spare_outputs_.size() >= kSpareOutputsMax) {
+    std::string().swap(connection.output);
+  } else if (capacity > kInlineCapacity) {
+    spare_outputs_.push_back(std::move(connection.output));
+    connection.output.clear();
+  }
+}
+
+void Network::mark_peer_link(ConnId conn) {
+  Connection* const connection = find(conn);
+  if (connection == nullptr) return;
+  connection->mark_peer_link();
+  std::erase_if(links_, [&](ConnId id) { return id == conn || find(id) == nullptr; });
+  links_.push_back(conn);
+  limit_buffers(*connection);
+  if (connection->is_tcp) limit_unsent(connection->fd.number(), true, kKernelUnsentBytesMax);  // [short-send-queue]
+}
+
+// ---- socket buffers
+
+void Network::set_buffer_budget(size_t bytes) {
+  if (bytes == budget_.total()) return;
+  budget_.set_total(bytes);
+  measure_buffers();
+}
+
+// The kernel may have made the connection while memory was short.
+[[gnu::noinline]] void Network::enter_budget(Connection& connection) {
+  if (connection.is_tcp && has_limited_listeners_) {
+    connection.use.limited_at = now_;
+    connection.use.queues = socket_queues(connection.fd.number());
+    connection.use.has_first_window = connection.use.queues.receive_size < kUsualBufferBytes;
+    if (connection.use.has_first_window) connection.use.tuned_size = kUsualBufferBytes;
+  }
+  limit_buffers(connection);
+  limit_listeners();
+}
+
+void Network::limit_listeners() {
+  const size_t first_size = budget_.first_receive_size(connections_.size() - free_indices_.size());
+  has_limited_listeners_ = has_limited_listeners_ || first_size != 0;
+  if (has_limited_listeners_) acceptor_.set_first_receive_buffer(first_size != 0 ? first_size : kUsualBufferBytes);
+}
+
+[[gnu::noinline]] void Network::measure_buffers() {
+  size_t queued = 0, busy = 0;
+  bool has_unread_queue = false;
+  for (const Leaving& one : leaving_) queued += one.connection->unsent();
+  for (const std::unique_ptr<Connection>& connection : connections_) {
+    if (connection == nullptr || connection->state == Connection::State::connecting) continue;
+    const SocketUse& use = connection->use;
+    const bool is_quiet = connection->reading && use.unmeasured < kSocketBufferBytesMin && use.cut_at == kNever &&
+                          use.queues.received + use.queues.sent == 0;
+    if (is_quiet && !budget_.is_short() && !has_much_input()) continue;
+    if (!use.has_ended || use.unmeasured + use.queues.sent != 0 || connection->reading) measure(*connection, now_);
+    // The role has made no room for the last read of a client that it holds.
+    const size_t read_ahead = connection->reading ? 0 : std::min(connection->input.capacity(), kBlockBytesMax);
+    const size_t bytes = use.queues.received + use.queues.sent + read_ahead + connection->held_bytes;
+    queued += bytes;
+    if (bytes != 0) ++busy;
+    has_unread_queue = has_unread_queue || (!connection->reading && use.queues.received != 0);
+  }
+  const bool was_short = budget_.is_short();
+  budget_.note_measurement(queued, busy + leaving_.size());
+  const Micros interval = std::max(budget_.time_to_fill(), kMeasureIntervalPerConnection * std::ssize(connections_));
+  measure_at_ = has_budget() ? now_ + std::clamp(interval, kMeasureIntervalMin, kMeasureIntervalMax) : kNever;
+  wake_to_measure_at_ = has_unread_queue ? measure_at_ : kNever;
+  limit_listeners();
+  if (!was_short && !budget_.is_short()) return;
+
+  for (const std::unique_ptr<Connection>& connection : connections_) {
+    if (connection != nullptr && connection->state != Connection::State::connecting) limit_buffers(*connection);
+  }
+}
+
+// An idle connection keeps its receive buffer until the budget is exhausted, unless its window is still small.
+[[gnu::noinline]] void Network::limit_buffers(Connection& connection) {
+  SocketUse& use = connection.use;
+  set_send_limit(connection, connection.is_link() ? 0 : budget_.send_limit());
+  if (!connection.is_tcp || !budget_.is_short()) return set_receive_size(connection, 0);
+  const bool is_idle = connection.reading && use.tuned_size == 0 && use.queues.received == 0;
+  if (is_idle && !use.has_first_window && !budget_.is_exhausted()) return;
+  if (use.has_ended) return;
+  if (use.queues.receive_size == 0) use.queues = socket_queues(connection.fd.number());
+  const ReceiveWindow window = receive_window(connection.fd.number(), use.queues);
+  use.has_ended = window.has_ended;
+  if (connection.is_link()) return set_receive_size(connection, budget_.link_receive_size(use, window));
+  const size_t reading_bytes =
+      connection.reading ? std::max<size_t>(connection.input.size(), use.queues.received != 0 ? 1 : 0) : 0;
+  if (use.tuned_size == 0 && use.resumes_by < now_) use.limited_at = now_;
+  if (budget_.must_cut(use)) use.cut_at = std::min(use.cut_at, now_);
+  set_receive_size(connection, budget_.client_receive_size(use, window, reading_bytes, now_));
+}
+
+[[gnu::noinline]] void Network::note_long_input(Connection& connection, size_t bytes) {
+  if (has_much_input() && !connection.is_link() && connection.input.capacity() <= kBlockBytesMax) {
+    // Thousands of clients may have a few bytes each, and a block for each of them would exceed the budget.
+    input_capacity_ -= connection.input.capacity();
+    connection.input.shrink_to_fit(pool_);
+    input_capacity_ += connection.input.capacity();
+  }
+  if (bytes >= kSocketBufferBytesMin) connection.use.has_first_window = false;
+  const bool may_have_more = bytes >= connection.read_bytes_max && connection.use.tuned_size == 0;
+  note_traffic(connection, may_have_more ? std::max(bytes, kUsualBufferBytes) : bytes);
+}
+
+// A client that the role has not admitted yet gets a short read. Each further read of its request doubles the input.
+[[gnu::noinline]] void Network::limit_read(Connection& connection) const {
+  const bool is_limited = has_much_input() && !connection.is_link();
+  connection.read_bytes_max =
+      is_limited ? std::clamp(std::max(connection.input.size(), budget_.total() / 8 / connections_.size()),
+                              kSocketBufferBytesMin, kBlockBytesMax)
+                 : kBlockBytesMax;
+}
+
+// ---- TLS before the handshake
+
+void Network::expect_tls(Connection& connection) {
+  connection.tls = std::make_unique<TlsLayer>(Stage::first_byte);
+  connection.tls->may_be_plain = !connection.is_tcp || (options_.tls->accepts_plain() &&
+                                                        std::ranges::count(tls_ports_, connection.accepted_at) == 0);
+}
+
+[[gnu::noinline]] void Network::receive_records(Connection& connection) {
+  Block block = pool_.take(connection.tls->stage == Stage::established ? kBlockBytesMax : kBlockBytesMin);
+  size_t count = 0;
+  const Connection::Received received = connection.receive_into(block, count);
+  if (received == Connection::Received::bytes) {
+    take_records(connection, {block.memory.get(), count});
+  } else {
+    on_received(connection, received);
+  }
+  pool_.give(std::move(block));
+}
+
+void Network::take_records(Connection& connection, std::string_view bytes) {
+  TlsLayer& tls = *connection.tls;
+  if (tls.stage == Stage::established) return decrypt(connection, bytes);
+  if (tls.stage == Stage::first_byte) {
+    if (bytes.front() != kHandshakeRecord) return take_first_plain_bytes(connection, bytes);
+    tls.stage = Stage::first_record;
+    set_handshake_deadline(connection);
+  }
+  tls.arrived.append(bytes);
+  if (tls.stage == Stage::their_turn) return run_handshake_step(connection);
+  if (tls.stage == Stage::on_thread) return;  // the ring had been asked before
+  if (tls.arrived.size() > kWaitingBytesMax) {
+    return fail_handshake(connection, {Reason::protocol, "it has sent too much before the handshake"});
+  }
+  if (tls.stage == Stage::first_record) read_first_record(connection);
+}
+
+void Network::take_first_plain_bytes(Connection& connection, std::string_view bytes) {
+  if (!connection.tls->may_be_plain) {
+    return fail_handshake(connection, {Reason::protocol, "it does not use TLS, and this port accepts nothing else"});
+  }
+  connection.tls.reset();
+  const std::span<char> space = make_input_space(connection, bytes.size());
+  if (space.empty()) return;
+  connection.input.received(bytes.copy(space.data(), space.size()));
+  note_input(connection, 0);
+  queue_input_event(connection);
+}
+
+void Network::read_first_record(Connection& connection) {
+  TlsLayer& tls = *connection.tls;
+  if (tls.arrived.size() < kRecordHeaderBytes) return;
+  const size_t size = record_size(tls.arrived);
+  if (tls.arrived[1] != 3 || size > kRecordHeaderBytes + kRecordTextBytesMax) {
+    return fail_handshake(connection, {Reason::protocol, "its first bytes are not TLS"});
+  }
+  if (tls.arrived.size() < size) return;
+  tls.is_peer = tls.arrived.find(kPeerKeyNamePrefix) != std::string::npos;
+  if (!has_credentials_for(connection)) return;
+  HandshakeLane& lane = lane_of(tls);
+  if (const Status started = lane.start(); !started.ok()) {
+    return fail_handshake(connection, {Reason::protocol, std::string(started.message())});
+  }
+  tls.stage = Stage::waiting;
+  connection.deadline = kNever;
+  lane.wait_for_place(connection.id);
+  begin_waiting_handshakes();
+}
+
+// The name of a key only chooses the lane and the key. The handshake then proves that the other end has that key.
+const PeerKey* Network::find_named_key(const TlsLayer& tls) const {
+  for (const PeerKey& key : options_.tls->peer_keys()) {
+    if (tls.arrived.find(key.name) != std::string::npos) return &key;
+  }
+  return nullptr;
+}
+
+// Refuses the connection if this process has neither the key that it names nor a certificate for it.
+bool Network::has_credentials_for(Connection& connection) {
+  const bool is_peer = connection.tls->is_peer;
+  if (is_peer ? find_named_key(*connection.tls) != nullptr : options_.tls->context() != nullptr) return true;
+  send_alert(connection.fd.number(), is_peer ? kUnknownKeyAlert : kHandshakeFailureAlert);
+  fail_handshake(connection, is_peer ? TlsFailure{Reason::peer_key, "it has another peer-secret"}
+                                     : TlsFailure{Reason::certificate, "tls-cert-file is not set"});
+  return false;
+}
+
+// ---- the TLS handshake
+
+[[gnu::noinline]] void Network::begin_waiting_handshakes() {
+  for (HandshakeLane* const lane : {&peer_lane_, &client_lane_}) {
+    for (ConnId conn = lane->give_place(); conn != kNoConn; conn = lane->give_place()) {
+      Connection& connection = *find_any(conn);
+      if (!has_credentials_for(connection)) continue;  // they may have changed while it waited
+      TlsLayer& tls = *connection.tls;
+      tls.session = tls.is_peer ? std::make_unique<TlsSession>(TlsSession::Side::accepts, *find_named_key(tls))
+                                : std::make_unique<TlsSession>(options_.tls->context(), client_certificate());
+      set_handshake_deadline(connection);
+      run_handshake_step(connection);
+    }
+  }
+}
+
+// A dialled connection needs no place, and keeps the deadline of its connect().
+void Network::begin_dialled_handshake(Connection& connection) {
+  if (connection.tls == nullptr) connection.tls = std::make_unique<TlsLayer>(Stage::their_turn);
+  TlsLayer& tls = *connection.tls;
+  tls.is_peer = true;
+  socklen_t size = sizeof tls.dialled;
+  const std::vector<PeerKey>& keys = options_.tls->peer_keys();
+  if (::getpeername(connection.fd.number(), &tls.dialled.any, &size) != 0 || tls.keys_tried >= keys.size()) {
+    return close_with_event(connection);
+  }
+  if (const Status started = peer_lane_.start(); !started.ok()) {
+    return fail_handshake(connection, {Reason::protocol, std::string(started.message())});
+  }
+  tls.session = std::make_unique<TlsSession>(TlsSession::Side::dials, keys[tls.keys_tried++]);
+  run_handshake_step(connection);
+}
+
+// Between turns, now_ is as old as the last wait was long.
+void Network::set_handshake_deadline(Connection& connection) {
+  set_deadline(connection, read_mono() - now_ + options_.handshake_timeout);
+}
+
+void Network::run_handshake_step(Connection& connection) {
+  TlsLayer& tls = *connection.tls;
+  tls.stage = Stage::on_thread;
+  lane_of(tls).run({connection.id, std::move(tls.session), std::exchange(tls.arrived, {})});
+  update_watch(connection);
+}
+
+void Network::on_handshake_step(HandshakeStep step) {
+  if (Connection* const connection = find_any(step.conn)) {
+    TlsLayer& tls = *connection->tls;
+    const bool has_more = !tls.arrived.empty();
+    tls.stage = Stage::their_turn;
+    tls.session = std::move(step.session);
+    tls.arrived.insert(0, step.arrived);
+    tls.leaving.append(step.leaving);
+    const bool is_sent = send_handshake(*connection);
+    if (step.progress == TlsSession::Progress::failed) {
+      on_handshake_refused(*connection);
+    } else if (!is_sent) {
+      fail_handshake(*connection, {Reason::closed, "it has closed the connection"});
+    } else if (step.progress == TlsSession::Progress::done) {
+      establish(*connection);
+    } else if (has_more) {
+      run_handshake_step(*connection);
+    } else {
+      update_watch(*connection);
+    }
+  }
+  begin_waiting_handshakes();
+}
+
+// Returns false if the connection is broken.
+[[gnu::noinline]] bool Network::send_handshake(Connection& connection) {
+  TlsLayer& tls = *connection.tls;
+  const std::string_view records = tls.unsent_records();
+  if (records.empty()) return true;
+  const ssize_t taken = ::send(connection.fd.number(), records.data(), records.size(), MSG_NOSIGNAL);
+  if (taken < 0 && errno != EAGAIN && errno != EINTR) return false;
+  tls.note_sent(static_cast<size_t>(std::max<ssize_t>(taken, 0)));
+  if (!tls.leaving.empty()) watch_writable(connection, true);
+  return true;
+}
+
+void Network::establish(Connection& connection) {
+  TlsLayer& tls = *connection.tls;
+  if (!is_tls_admitted(tls)) {
+    return fail_handshake(connection, {Reason::protocol, "the TLS settings have become stricter since it began"});
+  }
+  tls.stage = Stage::established;
+  lane_of(tls).leave(connection.id);
+  options_.tls->count_handshake();
+  connection.deadline = kNever;
+  watch_readable(connection, connection.reading);
+  if (connection.is_dialled()) queue_event(NetEvent::Kind::connected, connection.id);
+  decrypt(connection, std::exchange(tls.arrived, {}));
+  if (connection.state == Connection::State::open && connection.unsent() > 0) flush(connection);
+}
+
+// OpenSSL offers one key in a handshake, so the previous secret needs a new connection [peers-by-key].
+void Network::on_handshake_refused(Connection& connection) {
+  TlsLayer& tls = *connection.tls;
+  const TlsFailure failure = tls.session->failure();
+  if (!connection.is_dialled() || connection.receiving || failure.reason != Reason::peer_key ||
+      tls.keys_tried >= options_.tls->peer_keys().size()) {
+    return fail_handshake(connection, failure);
+  }
+  tls.session.reset();
+  tls.arrived.clear();
+  tls.note_sent(tls.unsent_records().size());
+  connection.watch.reset();
+  connection.fd.reset();
+  connection.state = Connection::State::connecting;
+  dial(connection, tls.dialled);
+}
+
+[[gnu::noinline]] void Network::fail_handshake(Connection& connection, const TlsFailure& failure) {
+  options_.tls->count_failure(failure.reason);
+  const std::string line = concat("the TLS handshake with ", connection.peer_name, " failed: ", failure.text);
+  // The log limits each place in the code by itself, so that frequent failures of one kind do not hide the others.
+  if (failure.reason == Reason::closed) {
+    log_.debug(line);  // health checks of load balancers do this
+  } else if (connection.tls->is_peer) {
+    log_.stranger_warning(concat(line, " (it is a link between processes, see tls-cluster)"));
+  } else if (failure.reason == Reason::certificate) {
+    log_.stranger_warning(concat(line, " (it is a client, see tls-cert-file and tls-ca-cert-file)"));
+  } else {
+    log_.stranger_warning(line);
+  }
+  close_with_event(connection);
+}
+
+// ---- TLS after the handshake
+
+// Returns no space after it has closed the connection.
+std::span<char> Network::make_input_space(Connection& connection, size_t bytes) {
+  const size_t capacity_before = connection.input.capacity();
+  if (!has_room_for_input(connection, connection.input.capacity_for(bytes) - capacity_before)) return {};
+  const ReadBuffer::Space space = connection.input.make_space(bytes, pool_);
+  input_capacity_ += connection.input.capacity() - capacity_before;
+  return {space.at, space.size};
+}
+
+void Network::decrypt(Connection& connection, std::string_view records) {
+  TlsLayer& tls = *connection.tls;
+  if (tls.has_ended) return on_input_end(connection);
+  const size_t size_before = connection.input.size();
+  while (!tls.has_ended && (!records.empty() || tls.session->has_text())) {
+    const std::span<char> space = make_input_space(connection, std::max(records.size(), kTextSpaceBytesMin));
+    if (space.empty()) return;
+    const TlsSession::Decrypted decrypted = tls.session->decrypt(records, space);
+    connection.input.received(decrypted.bytes);
+    if (decrypted.end == TlsSession::Decrypted::End::failed) {
+      log_.stranger_warning(
+          concat("closing the TLS connection of ", connection.peer_name, ": ", tls.session->failure().text));
+      return close_with_event(connection);
+    }
+    tls.has_ended = decrypted.end == TlsSession::Decrypted::End::closed;
+  }
+  // The next receive then finds the end, as on a plain connection. So the process sees the last input first.
+  if (tls.has_ended) ::shutdown(connection.fd.number(), SHUT_RD);
+  if (connection.input.size() == size_before) return release_input(connection);
+  note_input(connection, size_before);
+  if (connection.reading) queue_input_event(connection);
+}
+
+// Returns whether the output of the process may be sent now. No byte of it leaves during a handshake.
+[[gnu::noinline]] bool Network::prepare_tls_output(Connection& connection) {
+  if (connection.state == Connection::State::closed) return false;
+  if (connection.tls->stage == Stage::established) return true;
+  const bool is_closing = connection.state == Connection::State::flushing;
+  // A process speaks first only to turn a connection away, which is not worth a handshake.
+  if (connection.tls->stage == Stage::first_byte && connection.tls->may_be_plain &&
+      (is_closing || connection.unsent() > 0)) {
+    connection.tls.reset();
+    return true;
+  }
+  if (is_closing) close_silently(connection);
+  return false;
+}
+
+void Network::retire_tls(Connection& connection) {
+  TlsLayer& tls = *connection.tls;
+  HandshakeLane& lane = lane_of(tls);
+  lane.leave(connection.id);
+  if (tls.session != nullptr) lane.discard(std::move(tls.session));
+}
+
+TlsSession::ClientCertificate Network::client_certificate() const {
+  return options_.checks_clients ? options_.tls->client_certificate() : TlsSession::ClientCertificate::ignored;
+}
+
+bool Network::is_tls_admitted(const TlsLayer& tls) const {
+  return tls.is_peer || options_.tls->admits(*tls.session, client_certificate());
+}
+
+// Closes the TLS connections that could not be made any more [stricter-reaches-all].
+[[gnu::noinline]] void Network::follow_credentials() {
+  tls_revision_ = options_.tls->revision();
+  int64_t count = 0;
+  for (const std::unique_ptr<Connection>& connection : connections_) {
+    if (connection == nullptr || connection->state != Connection::State::open || connection->tls == nullptr) continue;
+    if (connection->tls->stage != Stage::established || is_tls_admitted(*connection->tls)) continue;
+    set_deadline(*connection, count++ / kShutOutAtOnceMax * kShutOutInterval);
+  }
+  if (count > 0) log_.info(concat("closing the TLS connections that the new settings do not allow: ", count));
+}
+
+void Network::close_plain_links() {
+  for (const std::unique_ptr<Connection>& connection : connections_) {
+    if (connection != nullptr && connection->state == Connection::State::open && connection->is_dialled() &&
+        connection->is_tcp && connection->tls == nullptr) {
+      set_deadline(*connection, 0);  // the process may be using its input now
+    }
+  }
+}
+
+ConnOrigin Network::origin(ConnId conn) const {
+  const Connection* const connection = find(conn);
+  if (connection == nullptr) return {.is_local = false};
+  const bool is_tls = connection->tls != nullptr && connection->tls->stage == Stage::established;
+  return {connection->is_local, is_tls, is_tls && connection->tls->session->has_peer_key()};
+}
+
+TlsState Network::tls_state() const { return options_.tls == nullptr ? TlsState() : options_.tls->state(); }
+
+void Network::tls_metrics(MetricsWriter& out) const {
+  uint64_t by_certificate = 0;
+  uint64_t by_peer_key = 0;
+  uint64_t plain_links = 0;
+  for (const std::unique_ptr<Connection>& connection : connections_) {
+    if (connection == nullptr) continue;
+    const TlsLayer* const tls = connection->tls.get();
+    if (tls == nullptr && connection->is_tcp && connection->peer_socket.is_marked()) ++plain_links;
+    if (tls != nullptr && tls->stage == Stage::established) ++(tls->is_peer ? by_peer_key : by_certificate);
+  }
+  out.value(Metric::tls_connections, by_certificate, {"certificate"});
+  out.value(Metric::tls_connections, by_peer_key, {"peer_key"});
+  out.value(Metric::tls_handshakes_waiting, peer_lane_.waiting() + client_lane_.waiting());
+  out.value(Metric::plain_peer_links, plain_links);
 }
 
 // ---- closing

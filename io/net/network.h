@@ -146,8 +146,6 @@ class Network final : public Transport {
   [[nodiscard]] size_t input_capacity() const { return input_capacity_; }
 
  private:
-  static constexpr Micros kFlushTimeout = 5 * kMicrosPerSecond;  // for the output of a connection that is closed
-
   // A connection whose host is being looked up.
   struct Unresolved {
     ConnId conn;
