@@ -25,9 +25,6 @@ constexpr Micros kLingerTimeout = 1 * kMicrosPerSecond;
 // one, a busy machine would starve new clients, and a loop might wait long for a lock that the thread holds.
 constexpr int kClientHandshakeNiceness = 5;
 
-constexpr unsigned kIndexBits = 24;
-constexpr uint64_t kIndexMask = (uint64_t{1} << kIndexBits) - 1;
-
 using Stage = TlsLayer::Stage;
 using Reason = TlsFailure::Reason;
 
@@ -157,7 +154,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
   while (!deadlines_.empty() && deadlines_.top().at <= now) {
     const Deadline due = deadlines_.top();
     deadlines_.pop();
-    Connection* connection = find_any(due.conn);
+    Connection* connection = connections_.find_any(due.conn);
     if (connection == nullptr || connection->deadline != due.at) continue;
     if (connection->is_in_handshake()) {
       fail_handshake(*connection, {TlsFailure::Reason::timeout, "it did not finish in time"});
@@ -173,7 +170,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
 }
 
 [[gnu::flatten]] void Network::finish_turn() {
-  if (!closed_.empty()) begin_waiting_handshakes();  // a closed connection may have had a place
+  if (connections_.has_removed()) begin_waiting_handshakes();  // a closed connection may have had a place
   size_t delayed = 0;
   first_delay_ends_ = kNever;
   for (Connection* connection : to_flush_) {
@@ -213,7 +210,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
     if (connection->state != Connection::State::closed) release_input(*connection);
   }
   emptied_.clear();
-  closed_.clear();
+  connections_.free_removed();
 }
 
 // ---- waiting
@@ -266,8 +263,8 @@ void Network::wait(Micros at_most) {
   for (Micros rounds = std::min(late_by / kRoundEvery, kRoundsMax); rounds > 0 && ring_->may_have_backlog(); --rounds) {
     if (!take_from_ring(0)) return;
   }
-  for (const ConnId id : std::vector(links_)) {
-    Connection* const link = find(id);
+  for (const ConnId id : std::vector(connections_.links())) {
+    Connection* const link = connections_.find(id);
     if (link == nullptr || link->state != Connection::State::open || link->is_in_handshake()) continue;
     if (link->reading && !link->peer_ended && link->held_bytes == 0 && link->input_event_turn != turn_) receive(*link);
   }
@@ -277,7 +274,7 @@ void Network::wait(Micros at_most) {
 // Only now, since views of the input were valid until the end of the turn.
 void Network::take_held_blocks() {
   for (const ConnId conn : to_receive_) {
-    Connection* const connection = find_any(conn);
+    Connection* const connection = connections_.find_any(conn);
     if (connection == nullptr || connection->held_bytes == 0 || connection->state != Connection::State::open) continue;
     take_block(*connection, std::move(connection->held), std::exchange(connection->held_bytes, 0));
   }
@@ -294,7 +291,7 @@ void Network::ask_ring() {
   for (const ConnId conn : to_cancel_) ring_->cancel_receive(conn);
   to_cancel_.clear();
   for (const ConnId conn : to_receive_) {
-    Connection* const connection = find_any(conn);
+    Connection* const connection = connections_.find_any(conn);
     if (connection == nullptr) continue;
     if (!connection->wants_input && !connection->is_in_handshake()) {
       connection->receiving = false;  // the process has stopped reading in this turn, so the input stays in the kernel
@@ -327,8 +324,7 @@ bool Network::take_from_ring(Micros wait_at_most) {
 // Whose bytes were lost is unknown, so that no stream can be trusted any more.
 void Network::leave_ring() {
   size_t ended = 0;
-  for (size_t i = 0; i < connections_.size(); ++i) {
-    Connection* const connection = connections_[i].get();
+  for (const std::unique_ptr<Connection>& connection : connections_.places()) {
     if (connection == nullptr || connection->state == Connection::State::connecting) continue;
     close_with_event(*connection);
     ++ended;
@@ -344,7 +340,7 @@ void Network::leave_ring() {
 }
 
 void Network::on_ring_received(SocketRing::Received& received) {
-  Connection* const connection = find_any(received.conn);
+  Connection* const connection = connections_.find_any(received.conn);
   if (connection == nullptr) return pool_.give(std::move(received.block));
   connection->receiving = false;
   if (received.result == -ENOBUFS) {  // the input is long, or many connections had something at once
@@ -418,7 +414,7 @@ Result<uint16_t> Network::listen_for_tls(const Address& address) {
 }
 
 bool Network::on_accepted(Accepted accepted) {
-  Connection& connection = add(std::move(accepted.fd), std::move(accepted.peer), Connection::State::open);
+  Connection& connection = connections_.add(std::move(accepted.fd), std::move(accepted.peer), Connection::State::open);
   connection.accepted_at = accepted.listener_port;
   connection.is_tcp = accepted.is_tcp;
   connection.is_local = accepted.is_local;
@@ -436,20 +432,21 @@ bool Network::is_surplus(const Connection& connection) const {
 }
 
 bool Network::is_surplus(ConnId conn) const {
-  const Connection* connection = find(conn);
+  const Connection* connection = connections_.find(conn);
   return connection != nullptr && is_surplus(*connection);
 }
 
 // ---- connecting
 
 ConnId Network::connect(const Address& address) {
-  Connection& connection = add(Fd(), concat(address.host, ':', address.port), Connection::State::connecting);
+  Connection& connection =
+      connections_.add(Fd(), concat(address.host, ':', address.port), Connection::State::connecting);
   const ConnId id = connection.id;
   set_deadline(connection, kConnectTimeout);
   if (const std::optional<SocketAddress> found = find_address(address)) {
     dial(connection, *found);
   } else {
-    std::erase_if(unresolved_, [&](const Unresolved& waiting) { return find(waiting.conn) == nullptr; });
+    std::erase_if(unresolved_, [&](const Unresolved& waiting) { return connections_.find(waiting.conn) == nullptr; });
     unresolved_.push_back({id, address});
   }
   return id;
@@ -475,7 +472,7 @@ void Network::take_resolved() {
     }
     std::erase_if(unresolved_, [&](const Unresolved& waiting) {
       if (waiting.to.host != answer.host) return false;
-      Connection* connection = find(waiting.conn);
+      Connection* connection = connections_.find(waiting.conn);
       if (connection == nullptr) return true;
       if (answer.address) {
         dial(*connection, with_port(*answer.address, waiting.to.port));
@@ -587,7 +584,7 @@ void Network::on_received(Connection& connection, Connection::Received received)
 // The next receive finds their ends again.
 [[gnu::noinline]] void Network::resume_ends() {
   for (size_t i = 0; i < options_.ends_per_turn_max && !put_off_ends_.empty(); ++i) {
-    if (Connection* const connection = find_any(put_off_ends_.front())) {
+    if (Connection* const connection = connections_.find_any(put_off_ends_.front())) {
       connection->end_is_put_off = false;
       update_watch(*connection);
     }
@@ -603,7 +600,7 @@ void Network::on_received(Connection& connection, Connection::Received received)
 }
 
 void Network::allow_half_close(ConnId conn, bool allowed) {
-  Connection* connection = find(conn);
+  Connection* connection = connections_.find(conn);
   if (connection == nullptr) return;
   connection->half_close_allowed = allowed;
   if (!allowed && (connection->peer_ended || connection->is_broken)) close_with_event(*connection);
@@ -618,12 +615,12 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
 }
 
 [[gnu::flatten]] std::string_view Network::input(ConnId conn) const {
-  const Connection* connection = find(conn);
+  const Connection* connection = connections_.find(conn);
   return connection == nullptr ? std::string_view() : connection->input.bytes();
 }
 
 [[gnu::flatten]] void Network::consume(ConnId conn, size_t bytes) {
-  Connection* connection = find(conn);
+  Connection* connection = connections_.find(conn);
   if (connection == nullptr) {
     ASSERT(bytes == 0, "a dead connection has no input to consume");
     return;
@@ -638,7 +635,7 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
 }
 
 [[gnu::flatten]] void Network::set_reading(ConnId conn, bool reading) {
-  Connection* connection = find(conn);
+  Connection* connection = connections_.find(conn);
   if (connection == nullptr || connection->reading == reading) return;
   connection->reading = reading;
   // The next read announces the window, so the buffer has to grow before it.
@@ -648,14 +645,14 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
 }
 
 UnreadInput Network::unread_input(ConnId conn) const {
-  const Connection* const connection = find(conn);
+  const Connection* const connection = connections_.find(conn);
   if (connection == nullptr) return {};
   const SocketUse& use = connection->use;
   return {use.has_ended, std::max(use.resends_by, use.resumes_by)};
 }
 
 void Network::probe_after(ConnId conn, int seconds) {
-  if (const Connection* connection = find(conn)) keep_alive(connection->fd.number(), seconds);
+  if (const Connection* connection = connections_.find(conn)) keep_alive(connection->fd.number(), seconds);
 }
 
 void Network::release_input(Connection& connection) {
@@ -668,7 +665,7 @@ void Network::release_input(Connection& connection) {
 // ---- output
 
 [[gnu::flatten]] std::string* Network::output(ConnId conn) {
-  Connection* connection = find(conn);
+  Connection* connection = connections_.find(conn);
   if (connection == nullptr) return nullptr;
   return connection->in_flush_list ? &connection->output : begin_output(*connection);
 }
@@ -685,7 +682,7 @@ void Network::release_input(Connection& connection) {
 [[gnu::flatten]] void Network::write(ConnId conn, std::string_view bytes) {
   std::string* const out = output(conn);
   if (out == nullptr) return;
-  if (bytes.size() > kUnsharedBytesMax) return write_long(*find(conn), bytes);
+  if (bytes.size() > kUnsharedBytesMax) return write_long(*connections_.find(conn), bytes);
   out->append(bytes);
 }
 
@@ -701,48 +698,48 @@ void Network::release_input(Connection& connection) {
 }
 
 void Network::write_common(ConnId conn, const SharedBytes& bytes) {
-  Connection* const connection = find(conn);
+  Connection* const connection = connections_.find(conn);
   if (connection == nullptr) return;
   connection->append_common(bytes);
   if (!connection->in_flush_list) schedule_flush(*connection);
 }
 
 [[gnu::flatten]] size_t Network::output_memory(ConnId conn) const {
-  const Connection* connection = find(conn);
+  const Connection* connection = connections_.find(conn);
   return connection == nullptr ? 0 : connection->output_memory();
 }
 
 // A slow reader must not keep more memory alive than unsent() says.
 [[gnu::noinline]] void Network::end_borrowing() {
   for (const ConnId conn : borrowers_) {
-    if (Connection* const connection = find_any(conn)) connection->copy_borrowed();
+    if (Connection* const connection = connections_.find_any(conn)) connection->copy_borrowed();
   }
   borrowers_.clear();
 }
 
 void Network::seal_output(ConnId conn) {
-  Connection* const connection = find(conn);
+  Connection* const connection = connections_.find(conn);
   if (connection != nullptr && connection->unsent() > kOutputLowWater) connection->seal_output();
 }
 
 void Network::delay_output(ConnId conn, size_t bytes) {
-  Connection* const connection = find(conn);
+  Connection* const connection = connections_.find(conn);
   if (connection == nullptr || connection->delayed_until != 0 || connection->unsent() != bytes) return;
   connection->delayed_until = now_ + kOutputDelayMax;
   schedule_flush(*connection);
 }
 
 void Network::end_delay(ConnId conn) {
-  if (Connection* const connection = find(conn)) connection->delayed_until = 0;
+  if (Connection* const connection = connections_.find(conn)) connection->delayed_until = 0;
 }
 
 [[gnu::flatten]] size_t Network::unsent(ConnId conn) const {
-  const Connection* connection = find(conn);
+  const Connection* connection = connections_.find(conn);
   return connection == nullptr ? 0 : connection->unsent();
 }
 
 uint64_t Network::backlog_sent(ConnId conn) const {
-  const Connection* connection = find(conn);
+  const Connection* connection = connections_.find(conn);
   return connection == nullptr ? 0 : connection->backlog_sent();
 }
 
@@ -808,11 +805,10 @@ void Network::recycle_output(Connection& connection) {
 }
 
 void Network::mark_peer_link(ConnId conn) {
-  Connection* const connection = find(conn);
+  Connection* const connection = connections_.find(conn);
   if (connection == nullptr) return;
   connection->mark_peer_link();
-  std::erase_if(links_, [&](ConnId id) { return id == conn || find(id) == nullptr; });
-  links_.push_back(conn);
+  connections_.note_link(conn);
   limit_buffers(*connection);
   if (connection->is_tcp) limit_unsent(connection->fd.number(), true, kKernelUnsentBytesMax);  // [short-send-queue]
 }
@@ -838,7 +834,7 @@ void Network::set_buffer_budget(size_t bytes) {
 }
 
 void Network::limit_listeners() {
-  const size_t first_size = budget_.first_receive_size(connections_.size() - free_indices_.size());
+  const size_t first_size = budget_.first_receive_size(connections_.count());
   has_limited_listeners_ = has_limited_listeners_ || first_size != 0;
   if (has_limited_listeners_) acceptor_.set_first_receive_buffer(first_size != 0 ? first_size : kUsualBufferBytes);
 }
@@ -847,7 +843,7 @@ void Network::limit_listeners() {
   size_t queued = 0, busy = 0;
   bool has_unread_queue = false;
   for (const Leaving& one : leaving_) queued += one.connection->unsent();
-  for (const std::unique_ptr<Connection>& connection : connections_) {
+  for (const std::unique_ptr<Connection>& connection : connections_.places()) {
     if (connection == nullptr || connection->state == Connection::State::connecting) continue;
     const SocketUse& use = connection->use;
     const bool is_quiet = connection->reading && use.unmeasured < kSocketBufferBytesMin && use.cut_at == kNever &&
@@ -863,13 +859,14 @@ void Network::limit_listeners() {
   }
   const bool was_short = budget_.is_short();
   budget_.note_measurement(queued, busy + leaving_.size());
-  const Micros interval = std::max(budget_.time_to_fill(), kMeasureIntervalPerConnection * std::ssize(connections_));
+  const Micros interval =
+      std::max(budget_.time_to_fill(), kMeasureIntervalPerConnection * std::ssize(connections_.places()));
   measure_at_ = has_budget() ? now_ + std::clamp(interval, kMeasureIntervalMin, kMeasureIntervalMax) : kNever;
   wake_to_measure_at_ = has_unread_queue ? measure_at_ : kNever;
   limit_listeners();
   if (!was_short && !budget_.is_short()) return;
 
-  for (const std::unique_ptr<Connection>& connection : connections_) {
+  for (const std::unique_ptr<Connection>& connection : connections_.places()) {
     if (connection != nullptr && connection->state != Connection::State::connecting) limit_buffers(*connection);
   }
 }
@@ -909,7 +906,7 @@ void Network::limit_listeners() {
 [[gnu::noinline]] void Network::limit_read(Connection& connection) const {
   const bool is_limited = has_much_input() && !connection.is_link();
   connection.read_bytes_max =
-      is_limited ? std::clamp(std::max(connection.input.size(), budget_.total() / 8 / connections_.size()),
+      is_limited ? std::clamp(std::max(connection.input.size(), budget_.total() / 8 / connections_.places().size()),
                               kSocketBufferBytesMin, kBlockBytesMax)
                  : kBlockBytesMax;
 }
@@ -1006,7 +1003,7 @@ bool Network::has_credentials_for(Connection& connection) {
 [[gnu::noinline]] void Network::begin_waiting_handshakes() {
   for (HandshakeLane* const lane : {&peer_lane_, &client_lane_}) {
     for (ConnId conn = lane->give_place(); conn != kNoConn; conn = lane->give_place()) {
-      Connection& connection = *find_any(conn);
+      Connection& connection = *connections_.find_any(conn);
       if (!has_credentials_for(connection)) continue;  // they may have changed while it waited
       TlsLayer& tls = *connection.tls;
       tls.session = tls.is_peer ? std::make_unique<TlsSession>(TlsSession::Side::accepts, *find_named_key(tls))
@@ -1047,7 +1044,7 @@ void Network::run_handshake_step(Connection& connection) {
 }
 
 void Network::on_handshake_step(HandshakeStep step) {
-  if (Connection* const connection = find_any(step.conn)) {
+  if (Connection* const connection = connections_.find_any(step.conn)) {
     TlsLayer& tls = *connection->tls;
     const bool has_more = !tls.arrived.empty();
     tls.stage = Stage::their_turn;
@@ -1198,7 +1195,7 @@ bool Network::is_tls_admitted(const TlsLayer& tls) const {
 [[gnu::noinline]] void Network::follow_credentials() {
   tls_revision_ = options_.tls->revision();
   int64_t count = 0;
-  for (const std::unique_ptr<Connection>& connection : connections_) {
+  for (const std::unique_ptr<Connection>& connection : connections_.places()) {
     if (connection == nullptr || connection->state != Connection::State::open || connection->tls == nullptr) continue;
     if (connection->tls->stage != Stage::established || is_tls_admitted(*connection->tls)) continue;
     set_deadline(*connection, count++ / kShutOutAtOnceMax * kShutOutInterval);
@@ -1207,7 +1204,7 @@ bool Network::is_tls_admitted(const TlsLayer& tls) const {
 }
 
 void Network::close_plain_links() {
-  for (const std::unique_ptr<Connection>& connection : connections_) {
+  for (const std::unique_ptr<Connection>& connection : connections_.places()) {
     if (connection != nullptr && connection->state == Connection::State::open && connection->is_dialled() &&
         connection->is_tcp && connection->tls == nullptr) {
       set_deadline(*connection, 0);  // the process may be using its input now
@@ -1216,7 +1213,7 @@ void Network::close_plain_links() {
 }
 
 ConnOrigin Network::origin(ConnId conn) const {
-  const Connection* const connection = find(conn);
+  const Connection* const connection = connections_.find(conn);
   if (connection == nullptr) return {.is_local = false};
   const bool is_tls = connection->tls != nullptr && connection->tls->stage == Stage::established;
   return {connection->is_local, is_tls, is_tls && connection->tls->session->has_peer_key()};
@@ -1228,7 +1225,7 @@ void Network::tls_metrics(MetricsWriter& out) const {
   uint64_t by_certificate = 0;
   uint64_t by_peer_key = 0;
   uint64_t plain_links = 0;
-  for (const std::unique_ptr<Connection>& connection : connections_) {
+  for (const std::unique_ptr<Connection>& connection : connections_.places()) {
     if (connection == nullptr) continue;
     const TlsLayer* const tls = connection->tls.get();
     if (tls == nullptr && connection->is_tcp && connection->peer_socket.is_marked()) ++plain_links;
@@ -1243,14 +1240,14 @@ void Network::tls_metrics(MetricsWriter& out) const {
 // ---- closing
 
 void Network::close(ConnId conn) {
-  Connection* const connection = find(conn);
+  Connection* const connection = connections_.find(conn);
   if (connection == nullptr) return;
   connection->send_closing_alert();
   close_silently(*connection);
 }
 
 void Network::close_after_flush(ConnId conn) {
-  Connection* connection = find(conn);
+  Connection* connection = connections_.find(conn);
   if (connection == nullptr) return;
   if (connection->state == Connection::State::connecting || connection->is_in_handshake() || connection->is_broken) {
     return close_silently(*connection);
@@ -1302,47 +1299,20 @@ void Network::close_after_flush(ConnId conn) {
   if (connection.tls != nullptr) retire_tls(connection);
   connection.fd.reset();
   input_capacity_ -= connection.input.capacity();
-  const auto index = static_cast<uint32_t>(connection.id & kIndexMask);
-  closed_.push_back(std::move(connections_[index]));
-  free_indices_.push_back(index);
+  connections_.remove(connection);
 }
 
 uint16_t Network::accepted_at(ConnId conn) const {
-  const Connection* connection = find(conn);
+  const Connection* connection = connections_.find(conn);
   return connection == nullptr ? 0 : connection->accepted_at;
 }
 
 std::string Network::peer_name(ConnId conn) const {
-  const Connection* connection = find(conn);
+  const Connection* connection = connections_.find(conn);
   return connection == nullptr ? std::string() : connection->peer_name;
 }
 
 // ---- bookkeeping
-
-Connection& Network::add(Fd fd, std::string peer, Connection::State state) {
-  if (free_indices_.empty()) {
-    ASSERT(connections_.size() <= kIndexMask, "the system has fewer file descriptors than this");
-    free_indices_.push_back(static_cast<uint32_t>(connections_.size()));
-    connections_.emplace_back();
-  }
-  const uint32_t index = free_indices_.back();
-  free_indices_.pop_back();
-  const ConnId id = (next_serial_++ << kIndexBits) | index;
-  connections_[index] = std::make_unique<Connection>(id, std::move(fd), std::move(peer), state);
-  return *connections_[index];
-}
-
-Connection* Network::find_any(ConnId conn) const {
-  const uint64_t index = conn & kIndexMask;
-  if (index >= connections_.size()) return nullptr;
-  Connection* connection = connections_[index].get();
-  return connection != nullptr && connection->id == conn ? connection : nullptr;
-}
-
-Connection* Network::find(ConnId conn) const {
-  Connection* connection = find_any(conn);
-  return connection != nullptr && connection->alive() ? connection : nullptr;
-}
 
 void Network::queue_event(NetEvent::Kind kind, ConnId conn) { pending_events_.push_back(NetEvent{kind, conn}); }
 

@@ -23,6 +23,7 @@
 #include "io/net/acceptor.h"
 #include "io/net/block_pool.h"
 #include "io/net/connection.h"
+#include "io/net/connection_table.h"
 #include "io/net/host_cache.h"
 #include "io/net/resolver.h"
 #include "io/net/socket.h"
@@ -245,10 +246,7 @@ class Network final : public Transport {
   void on_output_sent(Connection& connection);
   void begin_lingering_close(Connection& connection);
 
-  Connection& add(Fd fd, std::string peer, Connection::State state);
   [[nodiscard]] bool is_surplus(const Connection& connection) const;
-  [[nodiscard]] Connection* find_any(ConnId conn) const;  // also one that is only flushing or lingering
-  [[nodiscard]] Connection* find(ConnId conn) const;      // one that the process may still use
   void queue_event(NetEvent::Kind kind, ConnId conn);
   void queue_input_event(Connection& connection);
   void schedule_flush(Connection& connection);
@@ -275,10 +273,7 @@ class Network final : public Transport {
   Watch resolved_watch_;
   std::vector<Unresolved> unresolved_;
 
-  // The low bits of a ConnId are an index into this, the high bits a serial number; see add().
-  std::vector<std::unique_ptr<Connection>> connections_;
-  std::vector<uint32_t> free_indices_;
-  uint64_t next_serial_ = 1;
+  ConnectionTable connections_;
 
   std::vector<NetEvent> pending_events_;  // for the next turn
   std::vector<NetEvent> turn_events_;
@@ -289,7 +284,6 @@ class Network final : public Transport {
   Fifo<ConnId> put_off_ends_;
   std::vector<ConnId> borrowers_;  // their output may keep a larger buffer alive, until the end of the turn
   std::vector<Connection*> emptied_;
-  std::vector<std::unique_ptr<Connection>> closed_;
   std::priority_queue<Deadline, std::vector<Deadline>, std::greater<>> deadlines_;
 
   BlockPool pool_;
@@ -300,7 +294,6 @@ class Network final : public Transport {
   std::vector<Leaving> leaving_;
   std::vector<ConnId> to_receive_;
   std::vector<ConnId> to_cancel_;
-  std::vector<ConnId> links_;   // those of mark_peer_link()
   Micros pass_backlog_at_ = 0;  // at the earliest
   std::vector<std::string> spare_outputs_;
   size_t input_capacity_ = 0;
