@@ -94,10 +94,6 @@ void measure(Connection& connection, Micros now) {
   if (use.tuned_size == 0 && use.resends_by < now) use.cut_at = kNever;
 }
 
-constexpr size_t kSpareOutputsMax = 64;
-constexpr size_t kSpareOutputBytesMax = 64 * 1024;
-const size_t kInlineCapacity = std::string().capacity();
-
 // Whether a copy costs more than a system call. A stored string fills its memory, and is seldom in the processor's
 // cache.
 bool is_costly_to_copy(std::string_view bytes) {
@@ -126,6 +122,7 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
       acceptor_(poller, log, options_.keepalive_seconds, [this](Accepted one) { return on_accepted(std::move(one)); }),
       resolver_(options.lookup),
       resolved_watch_(poller, resolver_.fd(), [this](int) { take_resolved(); }),
+      input_(options.input_bytes_max),
       peer_lane_(poller, options.handshakes_max, 0, [this](HandshakeStep step) { on_handshake_step(std::move(step)); }),
       client_lane_(poller, options.handshakes_max, kClientHandshakeNiceness,
                    [this](HandshakeStep step) { on_handshake_step(std::move(step)); }) {
@@ -205,11 +202,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
   to_flush_.resize(delayed);
   sent_in_turn_ = 0;
   if (!borrowers_.empty()) end_borrowing();
-  for (Connection* connection : emptied_) {
-    connection->in_emptied_list = false;
-    if (connection->state != Connection::State::closed) release_input(*connection);
-  }
-  emptied_.clear();
+  input_.finish_turn();
   connections_.free_removed();
 }
 
@@ -218,7 +211,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
 void Network::open_ring() {
   ring_trouble_.clear();
   if (!options_.ring) return;
-  Result<std::unique_ptr<SocketRing>> ring = SocketRing::open(pool_, poller_.open_descriptor());
+  Result<std::unique_ptr<SocketRing>> ring = SocketRing::open(input_.pool(), poller_.open_descriptor());
   if (ring.ok()) {
     ring_ = *std::move(ring);
   } else {
@@ -245,7 +238,7 @@ void Network::watch_wake_descriptor() {
 void Network::wait(Micros at_most) {
   if (ring_ == nullptr) return poller_.wait(at_most);
   ask_ring();
-  ring_->replace_blocks(!has_much_input());
+  ring_->replace_blocks(!input_.is_much());
   if (!take_from_ring(at_most)) return;
   if (ring_->may_have_backlog() && now_ >= pass_backlog_at_) return pass_backlog();
   if (ring_->has_other_events()) poller_.wait(0);
@@ -341,18 +334,19 @@ void Network::leave_ring() {
 
 void Network::on_ring_received(SocketRing::Received& received) {
   Connection* const connection = connections_.find_any(received.conn);
-  if (connection == nullptr) return pool_.give(std::move(received.block));
+  if (connection == nullptr) return input_.pool().give(std::move(received.block));
   connection->receiving = false;
   if (received.result == -ENOBUFS) {  // the input is long, or many connections had something at once
     if (connection->wants_input || connection->is_in_handshake()) receive(*connection);
   } else if (connection->state != Connection::State::open) {
-    pool_.give(std::move(received.block));
+    input_.pool().give(std::move(received.block));
     on_discarded(*connection, outcome_of(received.result));
   } else if (!connection->reading && !connection->is_in_handshake()) {
     // set_reading(false) came too late. An end or an error is found again by the next receive.
     connection->held = std::move(received.block);
     connection->held_bytes = static_cast<size_t>(std::max(received.result, 0));
-    if (received.result > 0) connection->held = pool_.cut(std::move(connection->held), 0, connection->held_bytes);
+    if (received.result > 0)
+      connection->held = input_.pool().cut(std::move(connection->held), 0, connection->held_bytes);
   } else if (received.result <= 0) {
     on_received(*connection, outcome_of(received.result));
   } else {
@@ -364,15 +358,12 @@ void Network::on_ring_received(SocketRing::Received& received) {
 void Network::take_block(Connection& connection, Block block, size_t count) {
   if (connection.tls != nullptr) return take_block_of_records(connection, std::move(block), count);
   if (!has_room_for_input(connection, connection.growth_by(block, count))) return;
-  const size_t capacity_before = connection.input.capacity(), size_before = connection.input.size();
-  const bool is_full = count == block.size;
-  connection.take(std::move(block), count, pool_);
-  // More is likely to wait. Whatever else this finds, the ring finds it again, in the next turn.
-  if (is_full && !has_much_input()) {
-    limit_read(connection);
-    static_cast<void>(connection.receive(pool_));
-  }
-  input_capacity_ += connection.input.capacity() - capacity_before;
+  const size_t size_before = connection.input.size();
+  // Behind a full block, more is likely to wait. Whatever else that read finds, the ring finds again in the next turn.
+  const bool reads_on = count == block.size && !input_.is_much();
+  if (reads_on) limit_read(connection);
+  input_.take(connection, std::move(block), count);
+  if (reads_on) static_cast<void>(input_.receive(connection));
   note_input(connection, size_before);
   queue_input_event(connection);
 }
@@ -380,15 +371,15 @@ void Network::take_block(Connection& connection, Block block, size_t count) {
 void Network::take_block_of_records(Connection& connection, Block block, size_t count) {
   const bool is_full = count == block.size;
   take_records(connection, {block.memory.get(), count});
-  pool_.give(std::move(block));
+  input_.pool().give(std::move(block));
   if (!is_full || connection.state != Connection::State::open || connection.tls == nullptr) return;
-  if (connection.is_in_handshake() || connection.tls->has_ended || has_much_input()) return;
+  if (connection.is_in_handshake() || connection.tls->has_ended || input_.is_much()) return;
   limit_read(connection);
   // More is likely to wait. The end must not be found here, because the process has not seen the last input yet.
-  Block more = pool_.take(kBlockBytesMax);
+  Block more = input_.pool().take(kBlockBytesMax);
   if (connection.receive_into(more, count) == Connection::Received::bytes)
     decrypt(connection, {more.memory.get(), count});
-  pool_.give(std::move(more));
+  input_.pool().give(std::move(more));
 }
 
 // ---- listening
@@ -524,20 +515,19 @@ void Network::dial(Connection& connection, const SocketAddress& address) {
 
 void Network::receive(Connection& connection) {
   if (connection.state != Connection::State::open) return on_discarded(connection, connection.discard());
-  if (has_much_input() || connection.read_bytes_max != kBlockBytesMax) [[unlikely]]
+  if (input_.is_much() || connection.read_bytes_max != kBlockBytesMax) [[unlikely]]
     limit_read(connection);
   if (connection.tls != nullptr) return receive_records(connection);
   if (!has_room_for_input(connection, connection.growth())) return;
-  const size_t capacity_before = connection.input.capacity(), size_before = connection.input.size();
-  const Connection::Received received = connection.receive(pool_);
-  input_capacity_ += connection.input.capacity() - capacity_before;
+  const size_t size_before = connection.input.size();
+  const Connection::Received received = input_.receive(connection);
   note_input(connection, size_before);
   on_received(connection, received);
 }
 
 // Closes the connection when there is none.
 bool Network::has_room_for_input(Connection& connection, size_t more_bytes) {
-  if (input_capacity_ + more_bytes <= options_.input_bytes_max) return true;
+  if (input_.has_room(more_bytes)) return true;
   close_for_its_input(connection);
   return false;
 }
@@ -560,7 +550,7 @@ void Network::on_received(Connection& connection, Connection::Received received)
       queue_input_event(connection);
       break;
     case Connection::Received::nothing:
-      release_input(connection);
+      input_.release(connection);
       break;
     case Connection::Received::end:
       on_input_end(connection);
@@ -630,8 +620,7 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
   const bool may_shrink = connection->input.size() == 0 || (!connection->reading && !connection->is_link());
   if (!may_shrink || connection->in_emptied_list) return;
   if (ring_ == nullptr && connection->is_link() && connection->input.capacity() <= kBlockBytesMin) return;
-  connection->in_emptied_list = true;
-  emptied_.push_back(connection);
+  input_.release_after_turn(*connection);
 }
 
 [[gnu::flatten]] void Network::set_reading(ConnId conn, bool reading) {
@@ -655,13 +644,6 @@ void Network::probe_after(ConnId conn, int seconds) {
   if (const Connection* connection = connections_.find(conn)) keep_alive(connection->fd.number(), seconds);
 }
 
-void Network::release_input(Connection& connection) {
-  const size_t capacity_before = connection.input.capacity();
-  connection.input.release_if_empty(pool_);
-  if (!connection.reading && has_much_input()) connection.input.shrink_to_fit(pool_);
-  input_capacity_ -= capacity_before - connection.input.capacity();
-}
-
 // ---- output
 
 [[gnu::flatten]] std::string* Network::output(ConnId conn) {
@@ -671,10 +653,7 @@ void Network::release_input(Connection& connection) {
 }
 
 [[gnu::noinline, gnu::flatten]] std::string* Network::begin_output(Connection& connection) {
-  if (connection.output.capacity() <= kInlineCapacity && connection.output.empty() && !spare_outputs_.empty()) {
-    connection.output.swap(spare_outputs_.back());
-    spare_outputs_.pop_back();
-  }
+  spare_outputs_.lend(connection.output);
   schedule_flush(connection);
   return &connection.output;
 }
@@ -794,14 +773,8 @@ void Network::on_output_sent(Connection& connection) {
 void Network::recycle_output(Connection& connection) {
   connection.output.clear();
   connection.sent = 0;
-  const size_t capacity = connection.output.capacity();
-  if (capacity <= kBlockBytesMin && connection.is_link()) return;
-  if (capacity > kSpareOutputBytesMax || spare_outputs_.size() >= kSpareOutputsMax) {
-    std::string().swap(connection.output);
-  } else if (capacity > kInlineCapacity) {
-    spare_outputs_.push_back(std::move(connection.output));
-    connection.output.clear();
-  }
+  if (connection.output.capacity() <= kBlockBytesMin && connection.is_link()) return;
+  spare_outputs_.take_back(connection.output);
 }
 
 void Network::mark_peer_link(ConnId conn) {
@@ -818,6 +791,7 @@ void Network::mark_peer_link(ConnId conn) {
 void Network::set_buffer_budget(size_t bytes) {
   if (bytes == budget_.total()) return;
   budget_.set_total(bytes);
+  input_.set_much_above(has_budget() ? bytes / 4 : SIZE_MAX);
   measure_buffers();
 }
 
@@ -848,7 +822,7 @@ void Network::limit_listeners() {
     const SocketUse& use = connection->use;
     const bool is_quiet = connection->reading && use.unmeasured < kSocketBufferBytesMin && use.cut_at == kNever &&
                           use.queues.received + use.queues.sent == 0;
-    if (is_quiet && !budget_.is_short() && !has_much_input()) continue;
+    if (is_quiet && !budget_.is_short() && !input_.is_much()) continue;
     if (!use.has_ended || use.unmeasured + use.queues.sent != 0 || connection->reading) measure(*connection, now_);
     // The role has made no room for the last read of a client that it holds.
     const size_t read_ahead = connection->reading ? 0 : std::min(connection->input.capacity(), kBlockBytesMax);
@@ -891,11 +865,9 @@ void Network::limit_listeners() {
 }
 
 [[gnu::noinline]] void Network::note_long_input(Connection& connection, size_t bytes) {
-  if (has_much_input() && !connection.is_link() && connection.input.capacity() <= kBlockBytesMax) {
+  if (input_.is_much() && !connection.is_link() && connection.input.capacity() <= kBlockBytesMax) {
     // Thousands of clients may have a few bytes each, and a block for each of them would exceed the budget.
-    input_capacity_ -= connection.input.capacity();
-    connection.input.shrink_to_fit(pool_);
-    input_capacity_ += connection.input.capacity();
+    input_.shrink_to_fit(connection);
   }
   if (bytes >= kSocketBufferBytesMin) connection.use.has_first_window = false;
   const bool may_have_more = bytes >= connection.read_bytes_max && connection.use.tuned_size == 0;
@@ -904,7 +876,7 @@ void Network::limit_listeners() {
 
 // A client that the role has not admitted yet gets a short read. Each further read of its request doubles the input.
 [[gnu::noinline]] void Network::limit_read(Connection& connection) const {
-  const bool is_limited = has_much_input() && !connection.is_link();
+  const bool is_limited = input_.is_much() && !connection.is_link();
   connection.read_bytes_max =
       is_limited ? std::clamp(std::max(connection.input.size(), budget_.total() / 8 / connections_.places().size()),
                               kSocketBufferBytesMin, kBlockBytesMax)
@@ -920,7 +892,7 @@ void Network::expect_tls(Connection& connection) {
 }
 
 [[gnu::noinline]] void Network::receive_records(Connection& connection) {
-  Block block = pool_.take(connection.tls->stage == Stage::established ? kBlockBytesMax : kBlockBytesMin);
+  Block block = input_.pool().take(connection.tls->stage == Stage::established ? kBlockBytesMax : kBlockBytesMin);
   size_t count = 0;
   const Connection::Received received = connection.receive_into(block, count);
   if (received == Connection::Received::bytes) {
@@ -928,7 +900,7 @@ void Network::expect_tls(Connection& connection) {
   } else {
     on_received(connection, received);
   }
-  pool_.give(std::move(block));
+  input_.pool().give(std::move(block));
 }
 
 void Network::take_records(Connection& connection, std::string_view bytes) {
@@ -1131,11 +1103,8 @@ void Network::on_handshake_refused(Connection& connection) {
 
 // Returns no space after it has closed the connection.
 std::span<char> Network::make_input_space(Connection& connection, size_t bytes) {
-  const size_t capacity_before = connection.input.capacity();
-  if (!has_room_for_input(connection, connection.input.capacity_for(bytes) - capacity_before)) return {};
-  const ReadBuffer::Space space = connection.input.make_space(bytes, pool_);
-  input_capacity_ += connection.input.capacity() - capacity_before;
-  return {space.at, space.size};
+  if (!has_room_for_input(connection, connection.input.capacity_for(bytes) - connection.input.capacity())) return {};
+  return input_.make_space(connection, bytes);
 }
 
 void Network::decrypt(Connection& connection, std::string_view records) {
@@ -1156,7 +1125,7 @@ void Network::decrypt(Connection& connection, std::string_view records) {
   }
   // The next receive then finds the end, as on a plain connection. So the process sees the last input first.
   if (tls.has_ended) ::shutdown(connection.fd.number(), SHUT_RD);
-  if (connection.input.size() == size_before) return release_input(connection);
+  if (connection.input.size() == size_before) return input_.release(connection);
   note_input(connection, size_before);
   if (connection.reading) queue_input_event(connection);
 }
@@ -1298,7 +1267,7 @@ void Network::close_after_flush(ConnId conn) {
   connection.peer_socket.forget();
   if (connection.tls != nullptr) retire_tls(connection);
   connection.fd.reset();
-  input_capacity_ -= connection.input.capacity();
+  input_.note_closed(connection);
   connections_.remove(connection);
 }
 

@@ -25,10 +25,12 @@
 #include "io/net/connection.h"
 #include "io/net/connection_table.h"
 #include "io/net/host_cache.h"
+#include "io/net/input_memory.h"
 #include "io/net/resolver.h"
 #include "io/net/socket.h"
 #include "io/net/socket_budget.h"
 #include "io/net/socket_ring.h"
+#include "io/net/spare_outputs.h"
 #include "io/poller.h"
 #include "io/tls/credentials.h"
 #include "io/tls/handshake_lane.h"
@@ -144,7 +146,7 @@ class Network final : public Transport {
   [[nodiscard]] std::string peer_name(ConnId conn) const override;
 
   // The memory for input of all connections together; for tests and INFO.
-  [[nodiscard]] size_t input_capacity() const { return input_capacity_; }
+  [[nodiscard]] size_t input_capacity() const { return input_.capacity(); }
 
  private:
   // A connection whose host is being looked up.
@@ -178,7 +180,6 @@ class Network final : public Transport {
   [[nodiscard]] bool has_budget() const { return budget_.total() != 0; }
   void enter_budget(Connection& connection);
   void limit_listeners();
-  [[nodiscard]] bool has_much_input() const { return input_capacity_ > budget_.total() / 4 && has_budget(); }
   void note_traffic(Connection& connection, size_t bytes) {
     connection.use.unmeasured += bytes;
     if (budget_.add_traffic(bytes)) measure_buffers();
@@ -186,7 +187,7 @@ class Network final : public Transport {
   // Call it after a read, and never during a turn.
   void note_input(Connection& connection, size_t size_before) {
     const size_t bytes = connection.input.size() - size_before;
-    if (bytes >= kSocketBufferBytesMin || has_much_input()) note_long_input(connection, bytes);
+    if (bytes >= kSocketBufferBytesMin || input_.is_much()) note_long_input(connection, bytes);
   }
   void note_long_input(Connection& connection, size_t bytes);
   void limit_read(Connection& connection) const;
@@ -256,7 +257,6 @@ class Network final : public Transport {
   void set_deadline(Connection& connection, Micros delay);
   void close_with_event(Connection& connection);  // closes it and tells the process with a `closed` event
   void close_silently(Connection& connection);    // closes it without an event; it is freed at the end of the turn
-  void release_input(Connection& connection);
   void recycle_output(Connection& connection);
 
   Poller& poller_;
@@ -283,10 +283,9 @@ class Network final : public Transport {
   size_t sent_in_turn_ = 0;  // in bytes; what is sent during a wait counts apart
   Fifo<ConnId> put_off_ends_;
   std::vector<ConnId> borrowers_;  // their output may keep a larger buffer alive, until the end of the turn
-  std::vector<Connection*> emptied_;
   std::priority_queue<Deadline, std::vector<Deadline>, std::greater<>> deadlines_;
 
-  BlockPool pool_;
+  InputMemory input_;
   std::unique_ptr<SocketRing> ring_;  // nullptr: the Poller does it all
   std::string ring_trouble_;
   Fd wake_fd_;  // from the first wake_descriptor() on
@@ -295,8 +294,7 @@ class Network final : public Transport {
   std::vector<ConnId> to_receive_;
   std::vector<ConnId> to_cancel_;
   Micros pass_backlog_at_ = 0;  // at the earliest
-  std::vector<std::string> spare_outputs_;
-  size_t input_capacity_ = 0;
+  SpareOutputs spare_outputs_;
 
   SocketBudget budget_;
   Micros measure_at_ = kNever;          // in the first turn from then on
