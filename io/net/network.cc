@@ -1,7 +1,6 @@
 #include "io/net/network.h"
 
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -123,11 +122,12 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
       resolver_(options.lookup),
       resolved_watch_(poller, resolver_.fd(), [this](int) { take_resolved(); }),
       input_(options.input_bytes_max),
+      ring_(poller, input_.pool()),
       peer_lane_(poller, options.handshakes_max, 0, [this](HandshakeStep step) { on_handshake_step(std::move(step)); }),
       client_lane_(poller, options.handshakes_max, kClientHandshakeNiceness,
                    [this](HandshakeStep step) { on_handshake_step(std::move(step)); }) {
   resolved_watch_.set(EV_READ);
-  open_ring();
+  if (options.ring) ring_.open();
 }
 
 // ---- turns of the loop
@@ -187,12 +187,12 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
     if (connection->output.size() > kCopiedBytesMax) connection->seal_output();
     if (connection->tls != nullptr && !prepare_tls_output(*connection)) continue;
     // What is to follow a send, beyond the next turn, is not left to the ring: wait() would not return because of it.
-    const bool by_ring = ring_ != nullptr && connection->state == Connection::State::open &&
+    const bool by_ring = ring_.is_open() && connection->state == Connection::State::open &&
                          !connection->waits_for_writable && !connection->awaits_drained &&
                          !connection->has_sealed_parts() && connection->unsent() > 0 &&
                          connection->unsent() <= std::min(kOutputLowWater, connection->send_bytes_max);
     if (by_ring && (connection->tls == nullptr || connection->encrypt_output())) {
-      leaving_.push_back({connection, 0});
+      ring_.send(*connection);
       sent_in_turn_ += connection->unsent();
       note_traffic(*connection, connection->unsent());
     } else if (connection->state != Connection::State::closed) {
@@ -208,52 +208,19 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
 
 // ---- waiting
 
-void Network::open_ring() {
-  ring_trouble_.clear();
-  if (!options_.ring) return;
-  Result<std::unique_ptr<SocketRing>> ring = SocketRing::open(input_.pool(), poller_.open_descriptor());
-  if (ring.ok()) {
-    ring_ = *std::move(ring);
-  } else {
-    ring_trouble_ = ring.status().message();
-    poller_.close_descriptor();
-  }
-}
-
-int Network::wake_descriptor() {
-  if (!wake_fd_.is_open()) {
-    wake_fd_ = Fd(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
-    ASSERT(wake_fd_.is_open(), "the system has a descriptor left at the start");
-    watch_wake_descriptor();
-  }
-  return wake_fd_.number();
-}
-
-// Both ways report each write, so nobody has to read the counter.
-void Network::watch_wake_descriptor() {
-  if (ring_ != nullptr) return ring_->wake_on(wake_fd_.number());
-  wake_watch_.emplace(poller_, wake_fd_.number(), [](int) {}).set(EV_READ | EV_ET);
-}
-
 void Network::wait(Micros at_most) {
-  if (ring_ == nullptr) return poller_.wait(at_most);
-  ask_ring();
-  ring_->replace_blocks(!input_.is_much());
+  if (!ring_.is_open()) return poller_.wait(at_most);
+  take_held_blocks();  // it may close connections, so it comes before their sends
+  ring_.submit(connections_, !input_.is_much());
   if (!take_from_ring(at_most)) return;
-  if (ring_->may_have_backlog() && now_ >= pass_backlog_at_) return pass_backlog();
-  if (ring_->has_other_events()) poller_.wait(0);
+  if (ring_.is_pass_due(now_)) return pass_backlog();
+  if (ring_.has_other_events()) poller_.wait(0);
 }
 
 // Links and listeners must not wait in the ring behind thousands of clients [oldest-passes]. The ring receives only
 // during a wait, so the bytes of a link stay in order.
 [[gnu::noinline]] void Network::pass_backlog() {
-  constexpr Micros kPassBacklogEvery = 5 * kMicrosPerMilli;
-  constexpr Micros kRoundEvery = 2 * kMicrosPerMilli;
-  constexpr Micros kRoundsMax = 16;
-  // After a long turn, more is fetched. Otherwise new clients would time out before they are read.
-  const Micros late_by = read_mono() - now_;
-  pass_backlog_at_ = now_ + kPassBacklogEvery;
-  for (Micros rounds = std::min(late_by / kRoundEvery, kRoundsMax); rounds > 0 && ring_->may_have_backlog(); --rounds) {
+  for (int64_t rounds = ring_.begin_pass(now_); rounds > 0 && ring_.may_have_backlog(); --rounds) {
     if (!take_from_ring(0)) return;
   }
   for (const ConnId id : std::vector(connections_.links())) {
@@ -266,51 +233,25 @@ void Network::wait(Micros at_most) {
 
 // Only now, since views of the input were valid until the end of the turn.
 void Network::take_held_blocks() {
-  for (const ConnId conn : to_receive_) {
+  for (const ConnId conn : ring_.receivers()) {
     Connection* const connection = connections_.find_any(conn);
     if (connection == nullptr || connection->held_bytes == 0 || connection->state != Connection::State::open) continue;
     take_block(*connection, std::move(connection->held), std::exchange(connection->held_bytes, 0));
   }
 }
 
-void Network::ask_ring() {
-  take_held_blocks();  // it may close connections, so it comes before their sends
-  std::erase_if(leaving_, [](const Leaving& one) { return one.connection->state == Connection::State::closed; });
-  for (size_t i = 0; i < leaving_.size(); ++i) {
-    const Connection& connection = *leaving_[i].connection;
-    leaving_[i].result = static_cast<ssize_t>(connection.next_output().size());  // unless the ring says otherwise
-    ring_->send(i, connection.fd.number(), connection.next_output());
-  }
-  for (const ConnId conn : to_cancel_) ring_->cancel_receive(conn);
-  to_cancel_.clear();
-  for (const ConnId conn : to_receive_) {
-    Connection* const connection = connections_.find_any(conn);
-    if (connection == nullptr) continue;
-    if (!connection->wants_input && !connection->is_in_handshake()) {
-      connection->receiving = false;  // the process has stopped reading in this turn, so the input stays in the kernel
-    } else if (connection->expected_bytes() > SocketRing::kReceivedBytesMax && connection->tls == nullptr) {
-      ring_->await_input(conn, connection->fd.number());  // long input would be copied out of the ring's block
-    } else {
-      ring_->receive(conn, connection->fd.number());
-    }
-  }
-  to_receive_.clear();
-}
-
 // Waits for completions and handles them. Returns false if some were lost. The network then stops using the ring.
 bool Network::take_from_ring(Micros wait_at_most) {
-  ring_->wait(wait_at_most);
-  if (ring_->has_lost_any()) {
+  if (!ring_.wait(wait_at_most)) {
     leave_ring();
     return false;
   }
-  for (const SocketRing::Unsent& unsent : ring_->unsent()) leaving_[unsent.send].result = unsent.result;
-  for (const auto& [connection, result] : leaving_) {
+  for (const auto& [connection, result] : ring_.sends()) {
     const size_t unsent = connection->unsent();
     on_sent(*connection, unsent, connection->note_sent(result));
   }
-  leaving_.clear();
-  for (SocketRing::Received& received : ring_->received()) on_ring_received(received);
+  ring_.forget_sends();
+  for (SocketRing::Received& received : ring_.received()) on_ring_received(received);
   return true;
 }
 
@@ -322,12 +263,7 @@ void Network::leave_ring() {
     close_with_event(*connection);
     ++ended;
   }
-  leaving_.clear();
-  to_receive_.clear();
-  to_cancel_.clear();
-  ring_.reset();
-  open_ring();
-  if (wake_fd_.is_open()) watch_wake_descriptor();
+  ring_.open();
   log_.warning(
       concat("io_uring lost socket completions because the kernel was out of memory; connections closed: ", ended));
 }
@@ -619,7 +555,7 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
   // A client that is held keeps the beginning of its next request, which must not keep a large block.
   const bool may_shrink = connection->input.size() == 0 || (!connection->reading && !connection->is_link());
   if (!may_shrink || connection->in_emptied_list) return;
-  if (ring_ == nullptr && connection->is_link() && connection->input.capacity() <= kBlockBytesMin) return;
+  if (!ring_.is_open() && connection->is_link() && connection->input.capacity() <= kBlockBytesMin) return;
   input_.release_after_turn(*connection);
 }
 
@@ -816,7 +752,7 @@ void Network::limit_listeners() {
 [[gnu::noinline]] void Network::measure_buffers() {
   size_t queued = 0, busy = 0;
   bool has_unread_queue = false;
-  for (const Leaving& one : leaving_) queued += one.connection->unsent();
+  for (const RingDriver::Send& one : ring_.sends()) queued += one.connection->unsent();
   for (const std::unique_ptr<Connection>& connection : connections_.places()) {
     if (connection == nullptr || connection->state == Connection::State::connecting) continue;
     const SocketUse& use = connection->use;
@@ -832,7 +768,7 @@ void Network::limit_listeners() {
     has_unread_queue = has_unread_queue || (!connection->reading && use.queues.received != 0);
   }
   const bool was_short = budget_.is_short();
-  budget_.note_measurement(queued, busy + leaving_.size());
+  budget_.note_measurement(queued, busy + ring_.sends().size());
   const Micros interval =
       std::max(budget_.time_to_fill(), kMeasureIntervalPerConnection * std::ssize(connections_.places()));
   measure_at_ = has_budget() ? now_ + std::clamp(interval, kMeasureIntervalMin, kMeasureIntervalMax) : kNever;
@@ -1262,7 +1198,7 @@ void Network::close_after_flush(ConnId conn) {
 
 [[gnu::noinline]] void Network::close_silently(Connection& connection) {
   connection.state = Connection::State::closed;
-  if (connection.receiving) to_cancel_.push_back(connection.id);
+  if (connection.receiving) ring_.cancel_receive(connection);
   if (connection.watch != nullptr) connection.watch->set(0);
   connection.peer_socket.forget();
   if (connection.tls != nullptr) retire_tls(connection);
@@ -1315,11 +1251,8 @@ void Network::watch_writable(Connection& connection, bool wanted) {
   const bool wants_input =
       connection.is_in_handshake() ? connection.tls->stage != TlsLayer::Stage::on_thread : connection.wants_input;
   const bool receives = wants_input && !connection.peer_ended && !connection.end_is_put_off && !connecting;
-  if (receives && ring_ != nullptr && !connection.receiving) {
-    connection.receiving = true;
-    to_receive_.push_back(connection.id);
-  }
-  int events = (connection.waits_for_writable ? EV_WRITE : 0) | (receives && ring_ == nullptr ? EV_READ : 0);
+  if (receives && ring_.is_open() && !connection.receiving) ring_.receive(connection);
+  int events = (connection.waits_for_writable ? EV_WRITE : 0) | (receives && !ring_.is_open() ? EV_READ : 0);
   if (events == 0 && connection.peer_ended && !connection.is_broken) events = EV_READ | EV_ET;
   if (connection.watch == nullptr) {
     if (events == 0) return;

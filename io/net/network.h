@@ -27,9 +27,9 @@
 #include "io/net/host_cache.h"
 #include "io/net/input_memory.h"
 #include "io/net/resolver.h"
+#include "io/net/ring_driver.h"
 #include "io/net/socket.h"
 #include "io/net/socket_budget.h"
-#include "io/net/socket_ring.h"
 #include "io/net/spare_outputs.h"
 #include "io/poller.h"
 #include "io/tls/credentials.h"
@@ -105,10 +105,10 @@ class Network final : public Transport {
   // Waits for anything that the Poller watches, and for these connections.
   void wait(Micros at_most);
   // An eventfd that this Network owns. Each write to it, by any thread, ends the present or the next wait().
-  [[nodiscard]] int wake_descriptor();
-  [[nodiscard]] bool has_ring() const { return ring_ != nullptr; }
+  [[nodiscard]] int wake_descriptor() { return ring_.wake_descriptor(); }
+  [[nodiscard]] bool has_ring() const { return ring_.is_open(); }
   // Why there is none, although the options ask for it.
-  [[nodiscard]] const std::string& ring_trouble() const { return ring_trouble_; }
+  [[nodiscard]] const std::string& ring_trouble() const { return ring_.trouble(); }
   // Whether events are waiting already, so that the loop must not wait for sockets.
   [[nodiscard]] bool has_events() const { return !pending_events_.empty(); }
   // The latest time for the next turn, because of the network's own deadlines.
@@ -160,19 +160,10 @@ class Network final : public Transport {
     bool operator>(const Deadline& other) const { return at > other.at; }
   };
 
-  // Output that leaves with the next wait(), which follows each finish_turn().
-  struct Leaving {
-    Connection* connection;
-    ssize_t result;  // as of Connection::note_sent()
-  };
-
-  void open_ring();
   void leave_ring();
   void take_held_blocks();
-  void ask_ring();
   [[nodiscard]] bool take_from_ring(Micros wait_at_most);
   void pass_backlog();
-  void watch_wake_descriptor();
   void on_ring_received(SocketRing::Received& received);
   void take_block(Connection& connection, Block block, size_t count);
   void take_block_of_records(Connection& connection, Block block, size_t count);
@@ -286,14 +277,7 @@ class Network final : public Transport {
   std::priority_queue<Deadline, std::vector<Deadline>, std::greater<>> deadlines_;
 
   InputMemory input_;
-  std::unique_ptr<SocketRing> ring_;  // nullptr: the Poller does it all
-  std::string ring_trouble_;
-  Fd wake_fd_;  // from the first wake_descriptor() on
-  std::optional<Watch> wake_watch_;
-  std::vector<Leaving> leaving_;
-  std::vector<ConnId> to_receive_;
-  std::vector<ConnId> to_cancel_;
-  Micros pass_backlog_at_ = 0;  // at the earliest
+  RingDriver ring_;  // it is destroyed before the connections and the pool of blocks
   SpareOutputs spare_outputs_;
 
   SocketBudget budget_;
