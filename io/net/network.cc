@@ -43,56 +43,6 @@ void send_alert(int socket, char alert) {
   static_cast<void>(::send(socket, record.data(), record.size(), MSG_NOSIGNAL));
 }
 
-constexpr Micros kMeasureIntervalMin = 5 * kMicrosPerMilli;
-constexpr Micros kMeasureIntervalMax = 200 * kMicrosPerMilli;  // a slow reader shows its progress this often
-constexpr Micros kMeasureIntervalPerConnection = 15;
-
-// A sender that is held back since then doubles its pause after each attempt. Returns when that pause ends at the
-// latest.
-Micros end_of_backoff(Micros since, Micros now) {
-  constexpr Micros kFirstPause = kMicrosPerSecond, kPauseMax = 120 * kMicrosPerSecond;
-  return now + std::min(2 * (now - since), kPauseMax) + kFirstPause;
-}
-
-// A small change is not worth a system call.
-bool is_near(size_t size, size_t wanted) { return size >= wanted - wanted / 8 && size <= wanted + wanted / 8; }
-
-// The kernel takes a whole packet of up to 64 KiB however low its limit is, so a small limit needs small sends.
-void set_send_limit(Connection& connection, size_t limit) {
-  if (is_near(connection.use.send_limit, limit)) return;
-  connection.use.send_limit = limit;
-  connection.send_bytes_max = limit != 0 && limit < kOutputLowWater ? limit : kSendBytesMax;
-  limit_unsent(connection.fd.number(), connection.is_tcp, limit == 0 && !connection.is_tcp ? kUsualBufferBytes : limit);
-}
-
-// With 0, the buffer gets its former size, and the kernel tunes it again.
-void set_receive_size(Connection& connection, size_t size) {
-  SocketUse& use = connection.use;
-  const int fd = connection.fd.number();
-  if (size == 0) {
-    if (use.tuned_size == 0) return;
-    fix_receive_buffer(fd, std::max(std::exchange(use.tuned_size, 0), use.queues.receive_size));
-    return release_receive_buffer(fd);
-  }
-  if (use.tuned_size != 0 && is_near(use.queues.receive_size, size)) return;
-  if (use.tuned_size == 0) use.tuned_size = std::max(use.queues.receive_size, kUsualBufferBytes);
-  use.queues.receive_size = size;
-  fix_receive_buffer(fd, size);
-}
-
-void measure(Connection& connection, Micros now) {
-  SocketUse& use = connection.use;
-  const SocketQueues before = std::exchange(use.queues, socket_queues(connection.fd.number()));
-  const bool may_be_sending = !connection.reading || use.unmeasured + before.received != 0;
-  if (use.tuned_size != 0 && may_be_sending) use.resumes_by = end_of_backoff(use.limited_at, now);
-  use.unmeasured = 0;
-  if (!connection.is_link() && use.queues.sent < before.sent)
-    connection.note_read_by_peer(before.sent - use.queues.sent);
-  if (use.cut_at == kNever) return;
-  if (use.queues.drops != before.drops) use.resends_by = end_of_backoff(use.cut_at, now);
-  if (use.tuned_size == 0 && use.resends_by < now) use.cut_at = kNever;
-}
-
 // Whether a copy costs more than a system call. A stored string fills its memory, and is seldom in the processor's
 // cache.
 bool is_costly_to_copy(std::string_view bytes) {
@@ -123,6 +73,7 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
       resolved_watch_(poller, resolver_.fd(), [this](int) { take_resolved(); }),
       input_(options.input_bytes_max),
       ring_(poller, input_.pool()),
+      limits_(connections_, input_, acceptor_, ring_),
       peer_lane_(poller, options.handshakes_max, 0, [this](HandshakeStep step) { on_handshake_step(std::move(step)); }),
       client_lane_(poller, options.handshakes_max, kClientHandshakeNiceness,
                    [this](HandshakeStep step) { on_handshake_step(std::move(step)); }) {
@@ -135,7 +86,7 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
 [[gnu::flatten]] Micros Network::next_deadline() const {
   if (!put_off_ends_.empty()) return now_;
   Micros next = std::min(acceptor_.paused_until(), first_delay_ends_);
-  next = std::min(next, wake_to_measure_at_);
+  next = std::min(next, limits_.next_deadline());
   return deadlines_.empty() ? next : std::min(next, deadlines_.top().at);
 }
 
@@ -143,7 +94,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
   now_ = now;
   ++turn_;
   if (now >= acceptor_.paused_until()) acceptor_.resume();
-  if (now >= measure_at_) measure_buffers();
+  limits_.begin_turn(now);
   if (options_.tls != nullptr) {
     options_.tls->refresh();
     if (tls_revision_ != options_.tls->revision()) follow_credentials();
@@ -194,7 +145,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
     if (by_ring && (connection->tls == nullptr || connection->encrypt_output())) {
       ring_.send(*connection);
       sent_in_turn_ += connection->unsent();
-      note_traffic(*connection, connection->unsent());
+      limits_.note_traffic(*connection, connection->unsent(), now_);
     } else if (connection->state != Connection::State::closed) {
       flush(*connection);
     }
@@ -297,10 +248,10 @@ void Network::take_block(Connection& connection, Block block, size_t count) {
   const size_t size_before = connection.input.size();
   // Behind a full block, more is likely to wait. Whatever else that read finds, the ring finds again in the next turn.
   const bool reads_on = count == block.size && !input_.is_much();
-  if (reads_on) limit_read(connection);
+  if (reads_on) limits_.limit_read(connection);
   input_.take(connection, std::move(block), count);
   if (reads_on) static_cast<void>(input_.receive(connection));
-  note_input(connection, size_before);
+  limits_.note_input(connection, size_before, now_);
   queue_input_event(connection);
 }
 
@@ -310,7 +261,7 @@ void Network::take_block_of_records(Connection& connection, Block block, size_t 
   input_.pool().give(std::move(block));
   if (!is_full || connection.state != Connection::State::open || connection.tls == nullptr) return;
   if (connection.is_in_handshake() || connection.tls->has_ended || input_.is_much()) return;
-  limit_read(connection);
+  limits_.limit_read(connection);
   // More is likely to wait. The end must not be found here, because the process has not seen the last input yet.
   Block more = input_.pool().take(kBlockBytesMax);
   if (connection.receive_into(more, count) == Connection::Received::bytes)
@@ -345,7 +296,7 @@ bool Network::on_accepted(Accepted accepted) {
   connection.accepted_at = accepted.listener_port;
   connection.is_tcp = accepted.is_tcp;
   connection.is_local = accepted.is_local;
-  if (has_budget()) enter_budget(connection);
+  limits_.note_accepted(connection, now_);
   if (options_.tls != nullptr) expect_tls(connection);
   watch_readable(connection, true);
   queue_event(NetEvent::Kind::accepted, connection.id);
@@ -452,12 +403,12 @@ void Network::dial(Connection& connection, const SocketAddress& address) {
 void Network::receive(Connection& connection) {
   if (connection.state != Connection::State::open) return on_discarded(connection, connection.discard());
   if (input_.is_much() || connection.read_bytes_max != kBlockBytesMax) [[unlikely]]
-    limit_read(connection);
+    limits_.limit_read(connection);
   if (connection.tls != nullptr) return receive_records(connection);
   if (!has_room_for_input(connection, connection.growth())) return;
   const size_t size_before = connection.input.size();
   const Connection::Received received = input_.receive(connection);
-  note_input(connection, size_before);
+  limits_.note_input(connection, size_before, now_);
   on_received(connection, received);
 }
 
@@ -564,7 +515,7 @@ void Network::allow_half_close(ConnId conn, bool allowed) {
   if (connection == nullptr || connection->reading == reading) return;
   connection->reading = reading;
   // The next read announces the window, so the buffer has to grow before it.
-  if (reading && connection->use.tuned_size != 0) limit_buffers(*connection);
+  if (reading && connection->use.tuned_size != 0) limits_.limit_buffers(*connection, now_);
   if (connection->state == Connection::State::open) watch_readable(*connection, reading);
   if (reading && connection->input.size() + connection->held_bytes > 0) queue_input_event(*connection);
 }
@@ -673,7 +624,7 @@ void Network::flush(Connection& connection) {
                                 !is_surplus(connection) && connection.sends_all_at_once();
   const Connection::Sent sent = connection.send(shutdown_follows);
   sent_in_turn_ += unsent - connection.unsent();
-  note_traffic(connection, unsent - connection.unsent());
+  limits_.note_traffic(connection, unsent - connection.unsent(), now_);
   on_sent(connection, unsent, sent);
 }
 
@@ -718,105 +669,8 @@ void Network::mark_peer_link(ConnId conn) {
   if (connection == nullptr) return;
   connection->mark_peer_link();
   connections_.note_link(conn);
-  limit_buffers(*connection);
+  limits_.limit_buffers(*connection, now_);
   if (connection->is_tcp) limit_unsent(connection->fd.number(), true, kKernelUnsentBytesMax);  // [short-send-queue]
-}
-
-// ---- socket buffers
-
-void Network::set_buffer_budget(size_t bytes) {
-  if (bytes == budget_.total()) return;
-  budget_.set_total(bytes);
-  input_.set_much_above(has_budget() ? bytes / 4 : SIZE_MAX);
-  measure_buffers();
-}
-
-// The kernel may have made the connection while memory was short.
-[[gnu::noinline]] void Network::enter_budget(Connection& connection) {
-  if (connection.is_tcp && has_limited_listeners_) {
-    connection.use.limited_at = now_;
-    connection.use.queues = socket_queues(connection.fd.number());
-    connection.use.has_first_window = connection.use.queues.receive_size < kUsualBufferBytes;
-    if (connection.use.has_first_window) connection.use.tuned_size = kUsualBufferBytes;
-  }
-  limit_buffers(connection);
-  limit_listeners();
-}
-
-void Network::limit_listeners() {
-  const size_t first_size = budget_.first_receive_size(connections_.count());
-  has_limited_listeners_ = has_limited_listeners_ || first_size != 0;
-  if (has_limited_listeners_) acceptor_.set_first_receive_buffer(first_size != 0 ? first_size : kUsualBufferBytes);
-}
-
-[[gnu::noinline]] void Network::measure_buffers() {
-  size_t queued = 0, busy = 0;
-  bool has_unread_queue = false;
-  for (const RingDriver::Send& one : ring_.sends()) queued += one.connection->unsent();
-  for (const std::unique_ptr<Connection>& connection : connections_.places()) {
-    if (connection == nullptr || connection->state == Connection::State::connecting) continue;
-    const SocketUse& use = connection->use;
-    const bool is_quiet = connection->reading && use.unmeasured < kSocketBufferBytesMin && use.cut_at == kNever &&
-                          use.queues.received + use.queues.sent == 0;
-    if (is_quiet && !budget_.is_short() && !input_.is_much()) continue;
-    if (!use.has_ended || use.unmeasured + use.queues.sent != 0 || connection->reading) measure(*connection, now_);
-    // The role has made no room for the last read of a client that it holds.
-    const size_t read_ahead = connection->reading ? 0 : std::min(connection->input.capacity(), kBlockBytesMax);
-    const size_t bytes = use.queues.received + use.queues.sent + read_ahead + connection->held_bytes;
-    queued += bytes;
-    if (bytes != 0) ++busy;
-    has_unread_queue = has_unread_queue || (!connection->reading && use.queues.received != 0);
-  }
-  const bool was_short = budget_.is_short();
-  budget_.note_measurement(queued, busy + ring_.sends().size());
-  const Micros interval =
-      std::max(budget_.time_to_fill(), kMeasureIntervalPerConnection * std::ssize(connections_.places()));
-  measure_at_ = has_budget() ? now_ + std::clamp(interval, kMeasureIntervalMin, kMeasureIntervalMax) : kNever;
-  wake_to_measure_at_ = has_unread_queue ? measure_at_ : kNever;
-  limit_listeners();
-  if (!was_short && !budget_.is_short()) return;
-
-  for (const std::unique_ptr<Connection>& connection : connections_.places()) {
-    if (connection != nullptr && connection->state != Connection::State::connecting) limit_buffers(*connection);
-  }
-}
-
-// An idle connection keeps its receive buffer until the budget is exhausted, unless its window is still small.
-[[gnu::noinline]] void Network::limit_buffers(Connection& connection) {
-  SocketUse& use = connection.use;
-  set_send_limit(connection, connection.is_link() ? 0 : budget_.send_limit());
-  if (!connection.is_tcp || !budget_.is_short()) return set_receive_size(connection, 0);
-  const bool is_idle = connection.reading && use.tuned_size == 0 && use.queues.received == 0;
-  if (is_idle && !use.has_first_window && !budget_.is_exhausted()) return;
-  if (use.has_ended) return;
-  if (use.queues.receive_size == 0) use.queues = socket_queues(connection.fd.number());
-  const ReceiveWindow window = receive_window(connection.fd.number(), use.queues);
-  use.has_ended = window.has_ended;
-  if (connection.is_link()) return set_receive_size(connection, budget_.link_receive_size(use, window));
-  const size_t reading_bytes =
-      connection.reading ? std::max<size_t>(connection.input.size(), use.queues.received != 0 ? 1 : 0) : 0;
-  if (use.tuned_size == 0 && use.resumes_by < now_) use.limited_at = now_;
-  if (budget_.must_cut(use)) use.cut_at = std::min(use.cut_at, now_);
-  set_receive_size(connection, budget_.client_receive_size(use, window, reading_bytes, now_));
-}
-
-[[gnu::noinline]] void Network::note_long_input(Connection& connection, size_t bytes) {
-  if (input_.is_much() && !connection.is_link() && connection.input.capacity() <= kBlockBytesMax) {
-    // Thousands of clients may have a few bytes each, and a block for each of them would exceed the budget.
-    input_.shrink_to_fit(connection);
-  }
-  if (bytes >= kSocketBufferBytesMin) connection.use.has_first_window = false;
-  const bool may_have_more = bytes >= connection.read_bytes_max && connection.use.tuned_size == 0;
-  note_traffic(connection, may_have_more ? std::max(bytes, kUsualBufferBytes) : bytes);
-}
-
-// A client that the role has not admitted yet gets a short read. Each further read of its request doubles the input.
-[[gnu::noinline]] void Network::limit_read(Connection& connection) const {
-  const bool is_limited = input_.is_much() && !connection.is_link();
-  connection.read_bytes_max =
-      is_limited ? std::clamp(std::max(connection.input.size(), budget_.total() / 8 / connections_.places().size()),
-                              kSocketBufferBytesMin, kBlockBytesMax)
-                 : kBlockBytesMax;
 }
 
 // ---- TLS before the handshake
@@ -864,7 +718,7 @@ void Network::take_first_plain_bytes(Connection& connection, std::string_view by
   const std::span<char> space = make_input_space(connection, bytes.size());
   if (space.empty()) return;
   connection.input.received(bytes.copy(space.data(), space.size()));
-  note_input(connection, 0);
+  limits_.note_input(connection, 0, now_);
   queue_input_event(connection);
 }
 
@@ -1062,7 +916,7 @@ void Network::decrypt(Connection& connection, std::string_view records) {
   // The next receive then finds the end, as on a plain connection. So the process sees the last input first.
   if (tls.has_ended) ::shutdown(connection.fd.number(), SHUT_RD);
   if (connection.input.size() == size_before) return input_.release(connection);
-  note_input(connection, size_before);
+  limits_.note_input(connection, size_before, now_);
   if (connection.reading) queue_input_event(connection);
 }
 

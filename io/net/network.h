@@ -29,7 +29,7 @@
 #include "io/net/resolver.h"
 #include "io/net/ring_driver.h"
 #include "io/net/socket.h"
-#include "io/net/socket_budget.h"
+#include "io/net/socket_limits.h"
 #include "io/net/spare_outputs.h"
 #include "io/poller.h"
 #include "io/tls/credentials.h"
@@ -83,7 +83,7 @@ class Network final : public Transport {
 
   // Limits the bytes in the socket buffers of all connections, with what is read ahead of the process [socket-budget].
   // With 0, as at first, there is no limit.
-  void set_buffer_budget(size_t bytes);
+  void set_buffer_budget(size_t bytes) { limits_.set_budget(bytes, now_); }
 
   // Connections that are accepted at other ports than this one become surplus `files` descriptors earlier.
   void reserve_files(uint16_t port, int files) {
@@ -167,23 +167,6 @@ class Network final : public Transport {
   void on_ring_received(SocketRing::Received& received);
   void take_block(Connection& connection, Block block, size_t count);
   void take_block_of_records(Connection& connection, Block block, size_t count);
-
-  [[nodiscard]] bool has_budget() const { return budget_.total() != 0; }
-  void enter_budget(Connection& connection);
-  void limit_listeners();
-  void note_traffic(Connection& connection, size_t bytes) {
-    connection.use.unmeasured += bytes;
-    if (budget_.add_traffic(bytes)) measure_buffers();
-  }
-  // Call it after a read, and never during a turn.
-  void note_input(Connection& connection, size_t size_before) {
-    const size_t bytes = connection.input.size() - size_before;
-    if (bytes >= kSocketBufferBytesMin || input_.is_much()) note_long_input(connection, bytes);
-  }
-  void note_long_input(Connection& connection, size_t bytes);
-  void limit_read(Connection& connection) const;
-  void measure_buffers();
-  void limit_buffers(Connection& connection);
 
   void expect_tls(Connection& connection);
   void receive_records(Connection& connection);
@@ -279,11 +262,7 @@ class Network final : public Transport {
   InputMemory input_;
   RingDriver ring_;  // it is destroyed before the connections and the pool of blocks
   SpareOutputs spare_outputs_;
-
-  SocketBudget budget_;
-  Micros measure_at_ = kNever;          // in the first turn from then on
-  Micros wake_to_measure_at_ = kNever;  // no event says that the queue of a held connection grows
-  bool has_limited_listeners_ = false;  // at any time so far
+  SocketLimits limits_;
 
   HandshakeLane peer_lane_;
   HandshakeLane client_lane_;

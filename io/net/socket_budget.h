@@ -8,7 +8,7 @@
 // the usual buffers of all connections would fill half of the budget, further connections begin with a window of about
 // 2 KiB. The kernel widens it during their first long request, which takes a few more round trips.
 //
-// Thread-safety: none; belongs to one Network. It makes no system calls. Units: bytes.
+// Thread-safety: none; belongs to one SocketLimits. It makes no system calls. Units: bytes.
 #pragma once
 
 #include <cstddef>
