@@ -4,7 +4,6 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <utility>
 
@@ -20,28 +19,10 @@ constexpr Micros kConnectTimeout = 5 * kMicrosPerSecond;
 constexpr Micros kFlushTimeout = 5 * kMicrosPerSecond;  // for the output of a connection that is closed
 constexpr Micros kLingerTimeout = 1 * kMicrosPerSecond;
 
-// Where cores are scarce, an event loop gets three times the CPU time of a thread with this nice value. With a higher
-// one, a busy machine would starve new clients, and a loop might wait long for a lock that the thread holds.
-constexpr int kClientHandshakeNiceness = 5;
-
-using Stage = TlsLayer::Stage;
-using Reason = TlsFailure::Reason;
-
-constexpr char kHandshakeRecord = 22;  // the first byte of TLS; neither RESP nor HTTP begins with it
-constexpr char kHandshakeFailureAlert = 40;
-constexpr char kUnknownKeyAlert = 115;
-// Before it is answered, a client sends one record, and at most some early data, which is refused.
-constexpr size_t kWaitingBytesMax = 2 * kRecordTextBytesMax + 1024;
 constexpr size_t kTextSpaceBytesMin = 4096;
 // Closing thousands of connections in one turn would cost a node its lease.
 constexpr int64_t kShutOutAtOnceMax = 128;
 constexpr Micros kShutOutInterval = 10 * kMicrosPerMilli;
-
-// A fatal alert before any key exists. The socket is new, so the system has room for it.
-void send_alert(int socket, char alert) {
-  const std::array<char, 7> record = {21, 3, 3, 0, 2, 2, alert};
-  static_cast<void>(::send(socket, record.data(), record.size(), MSG_NOSIGNAL));
-}
 
 // Whether a copy costs more than a system call. A stored string fills its memory, and is seldom in the processor's
 // cache.
@@ -74,9 +55,8 @@ Network::Network(Poller& poller, Log& log, const NetworkOptions& options)
       input_(options.input_bytes_max),
       ring_(poller, input_.pool()),
       limits_(connections_, input_, acceptor_, ring_),
-      peer_lane_(poller, options.handshakes_max, 0, [this](HandshakeStep step) { on_handshake_step(std::move(step)); }),
-      client_lane_(poller, options.handshakes_max, kClientHandshakeNiceness,
-                   [this](HandshakeStep step) { on_handshake_step(std::move(step)); }) {
+      handshakes_(poller, log, options.tls, options.checks_clients, options.handshakes_max,
+                  [this](HandshakeStep step) { on_handshake_step(std::move(step)); }) {
   resolved_watch_.set(EV_READ);
   if (options.ring) ring_.open();
 }
@@ -97,7 +77,7 @@ std::span<const NetEvent> Network::begin_turn(Micros now) {
   limits_.begin_turn(now);
   if (options_.tls != nullptr) {
     options_.tls->refresh();
-    if (tls_revision_ != options_.tls->revision()) follow_credentials();
+    if (handshakes_.take_new_credentials()) follow_credentials();
   }
   while (!deadlines_.empty() && deadlines_.top().at <= now) {
     const Deadline due = deadlines_.top();
@@ -286,7 +266,7 @@ Result<uint16_t> Network::listen_for_tls(const Address& address) {
   ASSERT(options_.tls != nullptr, "only a Network with credentials has a port for TLS alone");
   Result<Listener> listener = options_.open_listener(address);
   if (!listener) return listener.status();
-  tls_ports_.push_back(listener->port);
+  handshakes_.add_tls_port(listener->port);
   acceptor_.add(std::move(listener->fd), listener->port);
   return listener->port;
 }
@@ -297,7 +277,7 @@ bool Network::on_accepted(Accepted accepted) {
   connection.is_tcp = accepted.is_tcp;
   connection.is_local = accepted.is_local;
   limits_.note_accepted(connection, now_);
-  if (options_.tls != nullptr) expect_tls(connection);
+  if (options_.tls != nullptr) handshakes_.expect(connection);
   watch_readable(connection, true);
   queue_event(NetEvent::Kind::accepted, connection.id);
   return is_surplus(connection);
@@ -379,7 +359,7 @@ void Network::dial(Connection& connection, const SocketAddress& address) {
   connection.state = Connection::State::open;
   connection.waits_for_writable = false;
   if (connection.is_tcp && options_.tls != nullptr && options_.tls->encrypts_links()) {
-    return begin_dialled_handshake(connection);
+    return follow_handshake(connection, handshakes_.begin_dialled(connection));
   }
   connection.tls.reset();  // of an attempt with another key
   connection.deadline = kNever;
@@ -675,14 +655,9 @@ void Network::mark_peer_link(ConnId conn) {
 
 // ---- TLS before the handshake
 
-void Network::expect_tls(Connection& connection) {
-  connection.tls = std::make_unique<TlsLayer>(Stage::first_byte);
-  connection.tls->may_be_plain = !connection.is_tcp || (options_.tls->accepts_plain() &&
-                                                        std::ranges::count(tls_ports_, connection.accepted_at) == 0);
-}
-
 [[gnu::noinline]] void Network::receive_records(Connection& connection) {
-  Block block = input_.pool().take(connection.tls->stage == Stage::established ? kBlockBytesMax : kBlockBytesMin);
+  Block block =
+      input_.pool().take(connection.tls->stage == TlsLayer::Stage::established ? kBlockBytesMax : kBlockBytesMin);
   size_t count = 0;
   const Connection::Received received = connection.receive_into(block, count);
   if (received == Connection::Received::bytes) {
@@ -694,25 +669,18 @@ void Network::expect_tls(Connection& connection) {
 }
 
 void Network::take_records(Connection& connection, std::string_view bytes) {
-  TlsLayer& tls = *connection.tls;
-  if (tls.stage == Stage::established) return decrypt(connection, bytes);
-  if (tls.stage == Stage::first_byte) {
-    if (bytes.front() != kHandshakeRecord) return take_first_plain_bytes(connection, bytes);
-    tls.stage = Stage::first_record;
+  if (connection.tls->stage == TlsLayer::Stage::established) return decrypt(connection, bytes);
+  if (connection.tls->stage == TlsLayer::Stage::first_byte) {
+    if (!TlsHandshakes::is_tls(bytes)) return take_first_plain_bytes(connection, bytes);
     set_handshake_deadline(connection);
   }
-  tls.arrived.append(bytes);
-  if (tls.stage == Stage::their_turn) return run_handshake_step(connection);
-  if (tls.stage == Stage::on_thread) return;  // the ring had been asked before
-  if (tls.arrived.size() > kWaitingBytesMax) {
-    return fail_handshake(connection, {Reason::protocol, "it has sent too much before the handshake"});
-  }
-  if (tls.stage == Stage::first_record) read_first_record(connection);
+  follow_handshake(connection, handshakes_.take_bytes(connection, bytes));
 }
 
 void Network::take_first_plain_bytes(Connection& connection, std::string_view bytes) {
   if (!connection.tls->may_be_plain) {
-    return fail_handshake(connection, {Reason::protocol, "it does not use TLS, and this port accepts nothing else"});
+    return fail_handshake(connection,
+                          {TlsFailure::Reason::protocol, "it does not use TLS, and this port accepts nothing else"});
   }
   connection.tls.reset();
   const std::span<char> space = make_input_space(connection, bytes.size());
@@ -722,75 +690,35 @@ void Network::take_first_plain_bytes(Connection& connection, std::string_view by
   queue_input_event(connection);
 }
 
-void Network::read_first_record(Connection& connection) {
-  TlsLayer& tls = *connection.tls;
-  if (tls.arrived.size() < kRecordHeaderBytes) return;
-  const size_t size = record_size(tls.arrived);
-  if (tls.arrived[1] != 3 || size > kRecordHeaderBytes + kRecordTextBytesMax) {
-    return fail_handshake(connection, {Reason::protocol, "its first bytes are not TLS"});
-  }
-  if (tls.arrived.size() < size) return;
-  tls.is_peer = tls.arrived.find(kPeerKeyNamePrefix) != std::string::npos;
-  if (!has_credentials_for(connection)) return;
-  HandshakeLane& lane = lane_of(tls);
-  if (const Status started = lane.start(); !started.ok()) {
-    return fail_handshake(connection, {Reason::protocol, std::string(started.message())});
-  }
-  tls.stage = Stage::waiting;
-  connection.deadline = kNever;
-  lane.wait_for_place(connection.id);
-  begin_waiting_handshakes();
-}
-
-// The name of a key only chooses the lane and the key. The handshake then proves that the other end has that key.
-const PeerKey* Network::find_named_key(const TlsLayer& tls) const {
-  for (const PeerKey& key : options_.tls->peer_keys()) {
-    if (tls.arrived.find(key.name) != std::string::npos) return &key;
-  }
-  return nullptr;
-}
-
-// Refuses the connection if this process has neither the key that it names nor a certificate for it.
-bool Network::has_credentials_for(Connection& connection) {
-  const bool is_peer = connection.tls->is_peer;
-  if (is_peer ? find_named_key(*connection.tls) != nullptr : options_.tls->context() != nullptr) return true;
-  send_alert(connection.fd.number(), is_peer ? kUnknownKeyAlert : kHandshakeFailureAlert);
-  fail_handshake(connection, is_peer ? TlsFailure{Reason::peer_key, "it has another peer-secret"}
-                                     : TlsFailure{Reason::certificate, "tls-cert-file is not set"});
-  return false;
-}
-
 // ---- the TLS handshake
 
-[[gnu::noinline]] void Network::begin_waiting_handshakes() {
-  for (HandshakeLane* const lane : {&peer_lane_, &client_lane_}) {
-    for (ConnId conn = lane->give_place(); conn != kNoConn; conn = lane->give_place()) {
-      Connection& connection = *connections_.find_any(conn);
-      if (!has_credentials_for(connection)) continue;  // they may have changed while it waited
-      TlsLayer& tls = *connection.tls;
-      tls.session = tls.is_peer ? std::make_unique<TlsSession>(TlsSession::Side::accepts, *find_named_key(tls))
-                                : std::make_unique<TlsSession>(options_.tls->context(), client_certificate());
-      set_handshake_deadline(connection);
-      run_handshake_step(connection);
-    }
+[[gnu::noinline]] void Network::follow_handshake(Connection& connection, TlsHandshakes::Next next) {
+  switch (next) {
+    case TlsHandshakes::Next::nothing:
+      return;
+    case TlsHandshakes::Next::give_places:
+      return begin_waiting_handshakes();
+    case TlsHandshakes::Next::update_watch:
+      return update_watch(connection);
+    case TlsHandshakes::Next::open:
+      return on_established(connection);
+    case TlsHandshakes::Next::dial_again:
+      connection.watch.reset();
+      connection.fd.reset();
+      connection.state = Connection::State::connecting;
+      return dial(connection, connection.tls->dialled);
+    case TlsHandshakes::Next::close:
+      return close_with_event(connection);
   }
 }
 
-// A dialled connection needs no place, and keeps the deadline of its connect().
-void Network::begin_dialled_handshake(Connection& connection) {
-  if (connection.tls == nullptr) connection.tls = std::make_unique<TlsLayer>(Stage::their_turn);
-  TlsLayer& tls = *connection.tls;
-  tls.is_peer = true;
-  socklen_t size = sizeof tls.dialled;
-  const std::vector<PeerKey>& keys = options_.tls->peer_keys();
-  if (::getpeername(connection.fd.number(), &tls.dialled.any, &size) != 0 || tls.keys_tried >= keys.size()) {
-    return close_with_event(connection);
+[[gnu::noinline]] void Network::begin_waiting_handshakes() {
+  for (ConnId conn = handshakes_.give_place(); conn != kNoConn; conn = handshakes_.give_place()) {
+    Connection& connection = *connections_.find_any(conn);
+    const TlsHandshakes::Next next = handshakes_.begin_accepted(connection);
+    if (next != TlsHandshakes::Next::close) set_handshake_deadline(connection);
+    follow_handshake(connection, next);
   }
-  if (const Status started = peer_lane_.start(); !started.ok()) {
-    return fail_handshake(connection, {Reason::protocol, std::string(started.message())});
-  }
-  tls.session = std::make_unique<TlsSession>(TlsSession::Side::dials, keys[tls.keys_tried++]);
-  run_handshake_step(connection);
 }
 
 // Between turns, now_ is as old as the last wait was long.
@@ -798,33 +726,11 @@ void Network::set_handshake_deadline(Connection& connection) {
   set_deadline(connection, read_mono() - now_ + options_.handshake_timeout);
 }
 
-void Network::run_handshake_step(Connection& connection) {
-  TlsLayer& tls = *connection.tls;
-  tls.stage = Stage::on_thread;
-  lane_of(tls).run({connection.id, std::move(tls.session), std::exchange(tls.arrived, {})});
-  update_watch(connection);
-}
-
 void Network::on_handshake_step(HandshakeStep step) {
   if (Connection* const connection = connections_.find_any(step.conn)) {
-    TlsLayer& tls = *connection->tls;
-    const bool has_more = !tls.arrived.empty();
-    tls.stage = Stage::their_turn;
-    tls.session = std::move(step.session);
-    tls.arrived.insert(0, step.arrived);
-    tls.leaving.append(step.leaving);
+    const TlsHandshakes::Stepped stepped = TlsHandshakes::take_back(*connection->tls, std::move(step));
     const bool is_sent = send_handshake(*connection);
-    if (step.progress == TlsSession::Progress::failed) {
-      on_handshake_refused(*connection);
-    } else if (!is_sent) {
-      fail_handshake(*connection, {Reason::closed, "it has closed the connection"});
-    } else if (step.progress == TlsSession::Progress::done) {
-      establish(*connection);
-    } else if (has_more) {
-      run_handshake_step(*connection);
-    } else {
-      update_watch(*connection);
-    }
+    follow_handshake(*connection, handshakes_.go_on(*connection, stepped, is_sent));
   }
   begin_waiting_handshakes();
 }
@@ -841,51 +747,16 @@ void Network::on_handshake_step(HandshakeStep step) {
   return true;
 }
 
-void Network::establish(Connection& connection) {
-  TlsLayer& tls = *connection.tls;
-  if (!is_tls_admitted(tls)) {
-    return fail_handshake(connection, {Reason::protocol, "the TLS settings have become stricter since it began"});
-  }
-  tls.stage = Stage::established;
-  lane_of(tls).leave(connection.id);
-  options_.tls->count_handshake();
+void Network::on_established(Connection& connection) {
   connection.deadline = kNever;
   watch_readable(connection, connection.reading);
   if (connection.is_dialled()) queue_event(NetEvent::Kind::connected, connection.id);
-  decrypt(connection, std::exchange(tls.arrived, {}));
+  decrypt(connection, std::exchange(connection.tls->arrived, {}));
   if (connection.state == Connection::State::open && connection.unsent() > 0) flush(connection);
 }
 
-// OpenSSL offers one key in a handshake, so the previous secret needs a new connection [peers-by-key].
-void Network::on_handshake_refused(Connection& connection) {
-  TlsLayer& tls = *connection.tls;
-  const TlsFailure failure = tls.session->failure();
-  if (!connection.is_dialled() || connection.receiving || failure.reason != Reason::peer_key ||
-      tls.keys_tried >= options_.tls->peer_keys().size()) {
-    return fail_handshake(connection, failure);
-  }
-  tls.session.reset();
-  tls.arrived.clear();
-  tls.note_sent(tls.unsent_records().size());
-  connection.watch.reset();
-  connection.fd.reset();
-  connection.state = Connection::State::connecting;
-  dial(connection, tls.dialled);
-}
-
 [[gnu::noinline]] void Network::fail_handshake(Connection& connection, const TlsFailure& failure) {
-  options_.tls->count_failure(failure.reason);
-  const std::string line = concat("the TLS handshake with ", connection.peer_name, " failed: ", failure.text);
-  // The log limits each place in the code by itself, so that frequent failures of one kind do not hide the others.
-  if (failure.reason == Reason::closed) {
-    log_.debug(line);  // health checks of load balancers do this
-  } else if (connection.tls->is_peer) {
-    log_.stranger_warning(concat(line, " (it is a link between processes, see tls-cluster)"));
-  } else if (failure.reason == Reason::certificate) {
-    log_.stranger_warning(concat(line, " (it is a client, see tls-cert-file and tls-ca-cert-file)"));
-  } else {
-    log_.stranger_warning(line);
-  }
+  handshakes_.note_failure(connection, failure);
   close_with_event(connection);
 }
 
@@ -923,10 +794,10 @@ void Network::decrypt(Connection& connection, std::string_view records) {
 // Returns whether the output of the process may be sent now. No byte of it leaves during a handshake.
 [[gnu::noinline]] bool Network::prepare_tls_output(Connection& connection) {
   if (connection.state == Connection::State::closed) return false;
-  if (connection.tls->stage == Stage::established) return true;
+  if (connection.tls->stage == TlsLayer::Stage::established) return true;
   const bool is_closing = connection.state == Connection::State::flushing;
   // A process speaks first only to turn a connection away, which is not worth a handshake.
-  if (connection.tls->stage == Stage::first_byte && connection.tls->may_be_plain &&
+  if (connection.tls->stage == TlsLayer::Stage::first_byte && connection.tls->may_be_plain &&
       (is_closing || connection.unsent() > 0)) {
     connection.tls.reset();
     return true;
@@ -935,28 +806,12 @@ void Network::decrypt(Connection& connection, std::string_view records) {
   return false;
 }
 
-void Network::retire_tls(Connection& connection) {
-  TlsLayer& tls = *connection.tls;
-  HandshakeLane& lane = lane_of(tls);
-  lane.leave(connection.id);
-  if (tls.session != nullptr) lane.discard(std::move(tls.session));
-}
-
-TlsSession::ClientCertificate Network::client_certificate() const {
-  return options_.checks_clients ? options_.tls->client_certificate() : TlsSession::ClientCertificate::ignored;
-}
-
-bool Network::is_tls_admitted(const TlsLayer& tls) const {
-  return tls.is_peer || options_.tls->admits(*tls.session, client_certificate());
-}
-
 // Closes the TLS connections that could not be made any more [stricter-reaches-all].
 [[gnu::noinline]] void Network::follow_credentials() {
-  tls_revision_ = options_.tls->revision();
   int64_t count = 0;
   for (const std::unique_ptr<Connection>& connection : connections_.places()) {
     if (connection == nullptr || connection->state != Connection::State::open || connection->tls == nullptr) continue;
-    if (connection->tls->stage != Stage::established || is_tls_admitted(*connection->tls)) continue;
+    if (connection->tls->stage != TlsLayer::Stage::established || handshakes_.admits(*connection->tls)) continue;
     set_deadline(*connection, count++ / kShutOutAtOnceMax * kShutOutInterval);
   }
   if (count > 0) log_.info(concat("closing the TLS connections that the new settings do not allow: ", count));
@@ -974,7 +829,7 @@ void Network::close_plain_links() {
 ConnOrigin Network::origin(ConnId conn) const {
   const Connection* const connection = connections_.find(conn);
   if (connection == nullptr) return {.is_local = false};
-  const bool is_tls = connection->tls != nullptr && connection->tls->stage == Stage::established;
+  const bool is_tls = connection->tls != nullptr && connection->tls->stage == TlsLayer::Stage::established;
   return {connection->is_local, is_tls, is_tls && connection->tls->session->has_peer_key()};
 }
 
@@ -988,11 +843,11 @@ void Network::tls_metrics(MetricsWriter& out) const {
     if (connection == nullptr) continue;
     const TlsLayer* const tls = connection->tls.get();
     if (tls == nullptr && connection->is_tcp && connection->peer_socket.is_marked()) ++plain_links;
-    if (tls != nullptr && tls->stage == Stage::established) ++(tls->is_peer ? by_peer_key : by_certificate);
+    if (tls != nullptr && tls->stage == TlsLayer::Stage::established) ++(tls->is_peer ? by_peer_key : by_certificate);
   }
   out.value(Metric::tls_connections, by_certificate, {"certificate"});
   out.value(Metric::tls_connections, by_peer_key, {"peer_key"});
-  out.value(Metric::tls_handshakes_waiting, peer_lane_.waiting() + client_lane_.waiting());
+  out.value(Metric::tls_handshakes_waiting, handshakes_.waiting());
   out.value(Metric::plain_peer_links, plain_links);
 }
 
@@ -1055,7 +910,7 @@ void Network::close_after_flush(ConnId conn) {
   if (connection.receiving) ring_.cancel_receive(connection);
   if (connection.watch != nullptr) connection.watch->set(0);
   connection.peer_socket.forget();
-  if (connection.tls != nullptr) retire_tls(connection);
+  if (connection.tls != nullptr) handshakes_.retire(connection);
   connection.fd.reset();
   input_.note_closed(connection);
   connections_.remove(connection);

@@ -31,9 +31,9 @@
 #include "io/net/socket.h"
 #include "io/net/socket_limits.h"
 #include "io/net/spare_outputs.h"
+#include "io/net/tls_handshakes.h"
 #include "io/poller.h"
 #include "io/tls/credentials.h"
-#include "io/tls/handshake_lane.h"
 
 namespace chainring::io {
 
@@ -168,29 +168,19 @@ class Network final : public Transport {
   void take_block(Connection& connection, Block block, size_t count);
   void take_block_of_records(Connection& connection, Block block, size_t count);
 
-  void expect_tls(Connection& connection);
   void receive_records(Connection& connection);
   void take_records(Connection& connection, std::string_view bytes);
   void take_first_plain_bytes(Connection& connection, std::string_view bytes);
-  void read_first_record(Connection& connection);
-  [[nodiscard]] const PeerKey* find_named_key(const TlsLayer& tls) const;
-  [[nodiscard]] bool has_credentials_for(Connection& connection);
-  [[nodiscard]] HandshakeLane& lane_of(const TlsLayer& tls) { return tls.is_peer ? peer_lane_ : client_lane_; }
+  void follow_handshake(Connection& connection, TlsHandshakes::Next next);
   void begin_waiting_handshakes();
-  void begin_dialled_handshake(Connection& connection);
   void set_handshake_deadline(Connection& connection);
-  void run_handshake_step(Connection& connection);
   void on_handshake_step(HandshakeStep step);  // a HandshakeLane::Taker
   [[nodiscard]] bool send_handshake(Connection& connection);
-  void establish(Connection& connection);
-  void on_handshake_refused(Connection& connection);
+  void on_established(Connection& connection);
   void fail_handshake(Connection& connection, const TlsFailure& failure);
   [[nodiscard]] std::span<char> make_input_space(Connection& connection, size_t bytes);
   void decrypt(Connection& connection, std::string_view records);
   [[nodiscard]] bool prepare_tls_output(Connection& connection);
-  void retire_tls(Connection& connection);
-  [[nodiscard]] TlsSession::ClientCertificate client_certificate() const;
-  [[nodiscard]] bool is_tls_admitted(const TlsLayer& tls) const;
   void follow_credentials();
 
   bool on_accepted(Accepted accepted);  // an Acceptor::Taker
@@ -263,11 +253,7 @@ class Network final : public Transport {
   RingDriver ring_;  // it is destroyed before the connections and the pool of blocks
   SpareOutputs spare_outputs_;
   SocketLimits limits_;
-
-  HandshakeLane peer_lane_;
-  HandshakeLane client_lane_;
-  std::vector<uint16_t> tls_ports_;  // see listen_for_tls()
-  uint64_t tls_revision_ = 0;        // of the credentials, when the open connections were last checked
+  TlsHandshakes handshakes_;
 };
 
 }  // namespace chainring::io

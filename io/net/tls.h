@@ -1,4 +1,4 @@
-// The state of TLS on one Connection [tls-in-io]. Internal to io. io/net/network.cc moves it through its stages.
+// The state of TLS on one Connection [tls-in-io]. Internal to io. TlsHandshakes moves it through its stages.
 //
 // Thread-safety: none; belongs to its Connection.
 #pragma once
