@@ -160,13 +160,43 @@ class Network final : public Transport {
     bool operator>(const Deadline& other) const { return at > other.at; }
   };
 
-  void leave_ring();
+  void pass_backlog();
   void take_held_blocks();
   [[nodiscard]] bool take_from_ring(Micros wait_at_most);
-  void pass_backlog();
+  void leave_ring();
   void on_ring_received(SocketRing::Received& received);
   void take_block(Connection& connection, Block block, size_t count);
   void take_block_of_records(Connection& connection, Block block, size_t count);
+
+  bool on_accepted(Accepted accepted);  // an Acceptor::Taker
+  [[nodiscard]] bool is_surplus(const Connection& connection) const;
+  [[nodiscard]] std::optional<SocketAddress> find_address(const Address& address);
+  void take_resolved();
+  void dial(Connection& connection, const SocketAddress& address);
+  void finish_connect(Connection& connection);
+
+  void on_ready(Connection& connection, int events);
+  void receive(Connection& connection);
+  [[nodiscard]] bool has_room_for_input(Connection& connection, size_t more_bytes);
+  void close_for_its_input(Connection& connection);
+  void on_received(Connection& connection, Connection::Received received);
+  [[nodiscard]] bool put_off_end(Connection& connection);
+  void resume_ends();
+  void on_input_end(Connection& connection);
+  void on_discarded(Connection& connection, Connection::Received received);
+
+  std::string* begin_output(Connection& connection);
+  void write_long(Connection& connection, std::string_view bytes);
+  void end_borrowing();
+  [[nodiscard]] bool must_send_later(const Connection& connection) const {
+    return sent_in_turn_ >= options_.sent_per_turn_bytes_max && connection.state == Connection::State::open &&
+           !connection.is_link();
+  }
+  void flush(Connection& connection);
+  void on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent);
+  void on_send_failed(Connection& connection);
+  void on_output_sent(Connection& connection);
+  void recycle_output(Connection& connection);
 
   void receive_records(Connection& connection);
   void take_records(Connection& connection, std::string_view bytes);
@@ -183,35 +213,11 @@ class Network final : public Transport {
   [[nodiscard]] bool prepare_tls_output(Connection& connection);
   void follow_credentials();
 
-  bool on_accepted(Accepted accepted);  // an Acceptor::Taker
-  void on_ready(Connection& connection, int events);
-  void receive(Connection& connection);
-  [[nodiscard]] bool has_room_for_input(Connection& connection, size_t more_bytes);
-  void close_for_its_input(Connection& connection);
-  void on_received(Connection& connection, Connection::Received received);
-  [[nodiscard]] bool put_off_end(Connection& connection);
-  void resume_ends();
-  void on_input_end(Connection& connection);
-  void on_discarded(Connection& connection, Connection::Received received);
-  [[nodiscard]] std::optional<SocketAddress> find_address(const Address& address);
-  void take_resolved();
-  void dial(Connection& connection, const SocketAddress& address);
-  void finish_connect(Connection& connection);
-  std::string* begin_output(Connection& connection);
-  void write_long(Connection& connection, std::string_view bytes);
-  void end_borrowing();
-  [[nodiscard]] bool must_send_later(const Connection& connection) const {
-    return sent_in_turn_ >= options_.sent_per_turn_bytes_max && connection.state == Connection::State::open &&
-           !connection.is_link();
-  }
-  void flush(Connection& connection);
-  void on_sent(Connection& connection, size_t unsent_before, Connection::Sent sent);
-  void on_send_failed(Connection& connection);
-  [[nodiscard]] bool outlives_failure(Connection& connection);
-  void on_output_sent(Connection& connection);
   void begin_lingering_close(Connection& connection);
+  [[nodiscard]] bool outlives_failure(Connection& connection);
+  void close_with_event(Connection& connection);  // closes it and tells the process with a `closed` event
+  void close_silently(Connection& connection);    // closes it without an event; it is freed at the end of the turn
 
-  [[nodiscard]] bool is_surplus(const Connection& connection) const;
   void queue_event(NetEvent::Kind kind, ConnId conn);
   void queue_input_event(Connection& connection);
   void schedule_flush(Connection& connection);
@@ -219,9 +225,6 @@ class Network final : public Transport {
   void watch_writable(Connection& connection, bool wanted);
   void update_watch(Connection& connection);
   void set_deadline(Connection& connection, Micros delay);
-  void close_with_event(Connection& connection);  // closes it and tells the process with a `closed` event
-  void close_silently(Connection& connection);    // closes it without an event; it is freed at the end of the turn
-  void recycle_output(Connection& connection);
 
   Poller& poller_;
   Log& log_;

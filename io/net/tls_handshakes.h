@@ -34,14 +34,14 @@ class TlsHandshakes {
     bool has_more;  // further bytes have arrived during the step
   };
 
-  // The pointer and the references outlive it. For the middle three arguments, see NetworkOptions. Without credentials,
-  // only give_place() and waiting() may be called. `take` gets each step that a thread has done.
+  // `poller`, `log` and `credentials` outlive it. Without credentials, only give_place() and waiting() may be called.
+  // `checks_clients` is that of NetworkOptions. Each lane has so many `places`, and gives its finished steps to `take`.
   TlsHandshakes(Poller& poller, Log& log, TlsCredentials* credentials, bool checks_clients, size_t places,
                 const HandshakeLane::Taker& take);
 
   // Connections that are accepted at this port must use TLS.
   void add_tls_port(uint16_t port) { tls_ports_.push_back(port); }
-  // Gives a newly accepted connection its TlsLayer. All the other functions but begin_dialled() require one.
+  // Gives a newly accepted connection the TlsLayer that the other functions require. begin_dialled() adds its own.
   void expect(Connection& connection) const;
   // Whether the first bytes of a connection begin a handshake. REQUIRES: `bytes` is not empty.
   [[nodiscard]] static bool is_tls(std::string_view bytes);
