@@ -21,10 +21,9 @@ class InputMemory {
 
   [[nodiscard]] size_t capacity() const { return capacity_; }
   [[nodiscard]] bool has_room(size_t more_bytes) const { return capacity_ + more_bytes <= bytes_max_; }
-  // While there is much input, clients get short reads and keep no spare room [socket-budget]. At first no amount is
-  // much.
+  // While there is much input, clients get short reads and keep no spare room [socket-budget].
   [[nodiscard]] bool is_much() const { return capacity_ > much_above_; }
-  void set_much_above(size_t bytes) { much_above_ = bytes; }
+  void set_much_above(size_t bytes) { much_above_ = bytes; }  // at first, no amount is much
   // For blocks that belong to no input buffer. They are not counted.
   [[nodiscard]] BlockPool& pool() { return pool_; }
 
