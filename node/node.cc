@@ -71,7 +71,7 @@ void Node::turn(Now now, std::span<const NetEvent> events) {
   if ((append_log_.needs_marks() || stream_.needs_cuts()) && view_.cut.tick(view_.key_time(), now.mono)) spread_cut();
   sessions_.begin_turn(now);
   if (append_log_.holds_records()) append_log_.release_records();
-  if (overload_.begin_turn(now)) report_overload();
+  overload_.begin_turn(now);
   if (accepted_links_.any_waiting()) unread_links_ = accepted_links_.take_waiting();
   if (direct_clients_.has_walks()) direct_clients_.continue_walk();
   for (const NetEvent& event : events) {

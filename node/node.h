@@ -19,7 +19,7 @@
 #include "node/limits/copy_rate.h"
 #include "node/make_node.h"
 #include "node/node_metrics.h"
-#include "session/diagnostics/overload_watch.h"
+#include "node/overload_reporter.h"
 
 namespace chainring::node {
 
@@ -99,9 +99,6 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   void wake_parts_with_work();
   [[nodiscard]] bool has_unusual_work() const;
 
-  void report_overload();  // in node_overload.cc
-  [[nodiscard]] Status why_not_serving(Now now) const;
-
   // ---- life
   void on_event(const NetEvent& event);
   void on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId via, const protocol::Frame& frame) override;
@@ -114,6 +111,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
   void continue_transactions();
   [[nodiscard]] ConnId leader_link() { return coordinator_link_.up() ? coordinator_link_.link().conn() : kNoConn; }
   void call_waiters();
+  [[nodiscard]] Status why_not_serving(Now now) const;
   void check_drain();
   void begin_final_save();
   void end(Status why);
@@ -183,8 +181,8 @@ class Node final : public NodeProcess, private PeerFrameHandler {
                                  log_};
   NodeMetrics metrics_{view_,         store_,        requests_,       direct_clients_, router_requests_,
                        transactions_, member_links_, accepted_links_, append_log_,     disk_budget_};
+  OverloadReporter overload_{view_, view_.overload, store_, sessions_, router_requests_, disk_copies_, move_walk_};
 
-  session::OverloadWatch overload_{sessions_};
   Agenda agenda_;
   std::vector<ConnId> unread_links_;  // that used up their share of the last turn
   bool was_serving_ = false;
