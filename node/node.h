@@ -46,7 +46,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
     coordinator_link_.link().send(protocol::FrameType::status_wanted, protocol::StatusHead{kind});
   }
 
-  // ---- session::LocalNode, in node_local_reads.cc
+  // ---- session::LocalNode
   [[nodiscard]] bool begin_reads(const Reader& reader) override;
   void look_ahead(std::span<session::ReadKey> keys) override;
   [[nodiscard]] Outcome read(const session::LocalRead& read, std::string& out) override;
@@ -92,7 +92,7 @@ class Node final : public NodeProcess, private PeerFrameHandler {
     kAcks
   };
 
-  // ---- in node_agenda.cc
+  // ---- the agenda
   void fill_agenda();
   void add_request_parts();
   void add_background_parts();
