@@ -35,7 +35,7 @@ chainring_unit(warm_role session/commands session/users session/clients_handshak
 chainring_unit(hottest node/store node/chain node/deduplication node/execution node/keys/request_keys.cc)
 chainring_unit(hot node node/disk/append_log.cc node/disk/log_format.cc node/disk/log_writer.cc)
 chainring_unit(warm_role node/backup node/disk node/limits node/moving node/coordinator_client.cc node/make_node.cc
-  node/node_metrics.cc node/store/defragmenter.cc node/store/store_slots.cc
+  node/node_metrics.cc node/store/defragmenter.cc
   node/chain/copy_source.cc node/chain/learner.cc node/chain/levelling.cc node/chain/membership.cc
   node/keys/moved_keys_check.cc node/serve/cluster_commands.cc node/serve/cluster_view.cc node/serve/leader_requests.cc
   node/transaction/whole_keyspace.cc node/usage/hit_curve.cc node/usage/key_census.cc

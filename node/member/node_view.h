@@ -67,7 +67,7 @@ struct NodeView {
   Now now;                        // read once for each turn of the event loop
   uint64_t turn = 0;
   CutClock cut;
-  protocol::Overload overload;  // Node renews it once a second
+  protocol::Overload overload;  // OverloadReporter renews it once a second
   FoundOnDisk on_disk;
   std::optional<Micros> last_lapse_at, earlier_lapse_at;  // when this node noticed that its lease had run out
 

@@ -56,6 +56,32 @@ bool ParkedRequests::has_room_for(const Request& request, size_t bytes_max) cons
   return bytes_ + cost(request) <= bytes_max;
 }
 
+size_t ParkedRequests::count_direct() const {
+  return static_cast<size_t>(std::ranges::count_if(queues_, [](const Queue& queue) {
+    return !queue.requests.empty() && queue.requests.front().request.is_direct() &&
+           queue.requests.front().wait.reason != session::HoldReason::execution;
+  }));
+}
+
+void ParkedRequests::add_those_in_line(std::vector<std::pair<Slot, Destination>>& found) const {
+  for (const Queue& queue : queues_) {
+    const Parked& first = queue.requests.front();
+    if (first.wait.reason == session::HoldReason::script || first.request.slot == protocol::kNoSlot) continue;
+    for (const Parked& parked : queue.requests) found.emplace_back(parked.request.slot, parked.request.to);
+  }
+}
+
+Parked* ParkedRequests::find_suspended(const Destination& to) {
+  if (to.link != kNoConn) return nullptr;
+  for (Queue& queue : queues_) {
+    if (queue.requests.empty()) continue;
+    Parked& first = queue.requests.front();
+    if (first.wait.reason == session::HoldReason::execution && first.request.to.ticket.client == to.ticket.client)
+      return &first;
+  }
+  return nullptr;
+}
+
 Parked& ParkedRequests::add(const Request& request, Wait wait) {
   const auto [queue, is_new] = by_key_.try_emplace(key_of(request));
   if (is_new) queue->second = queues_.insert(queues_.end(), {queue->first, {}});
@@ -63,6 +89,14 @@ Parked& ParkedRequests::add(const Request& request, Wait wait) {
   (cost(request) <= kBytesMax ? bytes_ : large_bytes_) += cost(request);
   if (request.number != 0) writes_.insert(write_of(request));
   return parked;
+}
+
+void ParkedRequests::abandon(ConnId link, std::span<const uint64_t> ids) {
+  for (Queue& queue : queues_) {
+    if (queue.requests.front().request.to.link != link) continue;
+    for (Parked& parked : queue.requests)
+      parked.request.is_abandoned |= std::ranges::binary_search(ids, parked.request.to.request);
+  }
 }
 
 void ParkedRequests::remove_first(Queue& queue) {

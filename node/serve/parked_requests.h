@@ -10,8 +10,10 @@
 #include <list>
 #include <map>
 #include <set>
+#include <span>
 #include <tuple>
 #include <utility>
+#include <vector>
 
 #include "node/serve/peeks.h"
 #include "node/serve/request.h"
@@ -31,13 +33,9 @@ class ParkedRequests {
  public:
   static constexpr size_t kBytesMax = size_t{64} << 20;
   static constexpr size_t kLargeBytesMax = protocol::kRequestBytesMax;
+  static constexpr size_t kEndedPerCallMax = 1000;  // of take_turns()
 
   using Key = std::tuple<Slot, ConnId, uint64_t>;
-  struct Queue {
-    Key key;
-    std::list<Parked> requests;
-  };
-  using Queues = std::list<Queue>;
 
   [[nodiscard]] bool empty() const { return queues_.empty(); }
   [[nodiscard]] size_t bytes() const { return bytes_ + large_bytes_; }
@@ -49,22 +47,82 @@ class ParkedRequests {
   [[nodiscard]] bool has_direct_writer(Slot slot) const;
   // `bytes_max` is the limit for the requests of routers.
   [[nodiscard]] bool has_room_for(const Request& request, size_t bytes_max) const;
+  // The number of direct clients whose requests wait for anything but their own execution.
+  [[nodiscard]] size_t count_direct() const;
+  // Appends the requests for one slot, except for the queues that wait for the text of a script.
+  void add_those_in_line(std::vector<std::pair<Slot, Destination>>& found) const;
+  // The request of this direct client that waits for its own execution, or nullptr.
+  [[nodiscard]] Parked* find_suspended(const Destination& to);
 
   Parked& add(const Request& request, Wait wait);
-  void remove_first(Queue& queue);
+  // Marks these requests of the link as abandoned. REQUIRES: the ids ascend.
+  void abandon(ConnId link, std::span<const uint64_t> ids);
+  // Removes the requests of a link, or with kNoConn of a client. It calls `on_end(parked)` before each removal.
+  // REQUIRES: take_turns() is not running.
+  template <typename OnEnd>
+  void forget(ConnId link, session::ClientId client, OnEnd on_end);
+  // Gives each queue a turn, which lasts until its first request has to wait. `advance(parked)` tries that request and
+  // returns whether it has ended; then it is removed. Returns whether kEndedPerCallMax has been reached.
+  template <typename Advance>
+  [[nodiscard]] bool take_turns(Advance advance);
 
-  // In the order of their turns. A queue may be empty only until end_turn().
-  [[nodiscard]] Queues& queues() { return queues_; }
-  [[nodiscard]] const Queues& queues() const { return queues_; }
+ private:
+  struct Queue {
+    Key key;
+    std::list<Parked> requests;  // it may be empty only until end_turn()
+  };
+  using Queues = std::list<Queue>;
+
+  template <typename Advance>
+  void visit_queues(bool with_long_replies, size_t& left, Advance advance);
+  void remove_first(Queue& queue);
   // The queue goes behind all others, or ends if it is empty.
   void end_turn(Queues::iterator queue);
 
- private:
-  Queues queues_;
+  Queues queues_;  // in the order of their turns
   std::map<Key, Queues::iterator> by_key_;
   std::set<Key> writes_;  // the slot, the link and the id of each numbered request
   size_t bytes_ = 0;
   size_t large_bytes_ = 0;
+  bool short_replies_go_first_ = false;  // the last request that has run from a queue has expected a long one
 };
+
+template <typename OnEnd>
+void ParkedRequests::forget(ConnId link, session::ClientId client, OnEnd on_end) {
+  for (auto next = queues_.begin(); next != queues_.end();) {
+    const auto queue = next++;
+    const Destination& to = queue->requests.front().request.to;
+    if (to.link != link || to.ticket.client != client) continue;
+    for (; !queue->requests.empty(); remove_first(*queue)) on_end(queue->requests.front());
+    end_turn(queue);
+  }
+}
+
+// [short-replies-pass]. A long reply fills the link, or keeps the slot busy. So those who expect short ones go first
+// after each. They do not always, because they may be slow too.
+template <typename Advance>
+bool ParkedRequests::take_turns(Advance advance) {
+  size_t left = kEndedPerCallMax;
+  if (short_replies_go_first_) visit_queues(false, left, advance);
+  visit_queues(true, left, advance);
+  return left == 0;
+}
+
+// Each queue runs until it has to wait, but `left` requests run at most.
+template <typename Advance>
+void ParkedRequests::visit_queues(bool with_long_replies, size_t& left, Advance advance) {
+  auto next = queues_.begin();
+  for (size_t visits = queues_.size(); visits > 0 && left > 0; --visits) {
+    const auto queue = next++;
+    const size_t left_before = left;
+    for (; left > 0 && !queue->requests.empty(); --left) {
+      Parked& first = queue->requests.front();
+      if ((first.request.expects_long_reply && !with_long_replies) || !advance(first)) break;
+      short_replies_go_first_ = first.request.expects_long_reply;
+      remove_first(*queue);
+    }
+    if (left != left_before) end_turn(queue);
+  }
+}
 
 }  // namespace chainring::node

@@ -51,7 +51,8 @@ class RequestScheduler {
   [[nodiscard]] Micros next_tick() const;
   // Drops what is parked of a link, or with kNoConn of a client. REQUIRES: no request is being run.
   void forget(ConnId link, session::ClientId client = 0);
-  void abandon(ConnId link, std::span<const uint64_t> ids);  // those that are parked already. REQUIRES: they ascend
+  // Concerns only the requests that are parked already. REQUIRES: the ids ascend.
+  void abandon(ConnId link, std::span<const uint64_t> ids) { parked_.abandon(link, ids); }
 
   // Differs whenever something has happened that may let a parked request go on.
   [[nodiscard]] uint64_t changes() const;
@@ -65,7 +66,7 @@ class RequestScheduler {
   // The requests for one slot that are under way, or wait for others.
   [[nodiscard]] std::vector<std::pair<Slot, Destination>> in_line() const;
   [[nodiscard]] bool empty() const { return parked_.empty(); }
-  [[nodiscard]] size_t count_parked() const;  // of direct clients
+  [[nodiscard]] size_t count_parked() const { return parked_.count_direct(); }  // of direct clients
   [[nodiscard]] size_t bytes() const { return parked_.bytes(); }
   // When a request last ran after it had waited for its turn [queue-is-no-failure].
   [[nodiscard]] Micros advanced_at() const { return advanced_at_; }
@@ -103,7 +104,6 @@ class RequestScheduler {
 
   void park(Request& request, Wait wait);
   void end_wait(const Parked& parked);
-  [[nodiscard]] Parked* find_suspended(const Destination& to);
   // Over many slots a router gets an answer for those that are idle, and asks again for the others. It waits for the
   // home, which may be busy again at each retry.
   [[nodiscard]] [[gnu::always_inline]] bool is_busy(const Request& request) const {
@@ -116,7 +116,6 @@ class RequestScheduler {
   [[nodiscard]] bool is_in_doubt(const Wait& wait) const;
   [[nodiscard]] bool must_wait(Parked& parked) const;
   [[nodiscard]] Micros deadline(const Parked& parked) const;
-  void take_turns(bool with_long_replies, size_t& left);
   [[nodiscard]] bool advance(Parked& parked);
   void give_up(Request& request, std::string_view error);
 
@@ -131,7 +130,6 @@ class RequestScheduler {
   uint64_t noted_changes_ = 0;
   uint64_t checked_as_of_ = 0;  // changes() when run_parked() began last
   bool is_unusual_ = false;
-  bool short_replies_go_first_ = false;  // the last request that has run from a queue has expected a long one
   Micros check_at_ = kNever;
   std::set<Slot> advanced_;  // the slots in which the present run_parked() has run a request
   Micros advanced_at_ = 0;
