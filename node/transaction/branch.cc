@@ -3,14 +3,20 @@
 #include <algorithm>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "base/bytes.h"
+#include "engine/change/move_trace.h"
+#include "engine/generic/scan_pass.h"
+#include "engine/keyspace/key_store.h"
 #include "engine/script/host.h"
 #include "node/keys/keys_in_doubt.h"
 #include "node/keys/long_names.h"
 #include "node/keys/request_keys.h"
 #include "node/limits/reply_limit.h"
 #include "node/store/prepared_writes.h"
+#include "node/transaction/plans.h"
+#include "protocol/reply.h"
 
 namespace chainring::node {
 namespace {
@@ -23,6 +29,7 @@ using Verdict = protocol::Vote::Verdict;
 constexpr size_t kResultsBytes = size_t{256} << 10;
 constexpr size_t kUnsentBytesMax = size_t{2} << 20;
 constexpr size_t kKeysClaimedAtOnce = 4096;
+constexpr size_t kWalkedKeysMax = 16384;  // by one step
 
 template <class Action>
 class AtExit {
@@ -104,6 +111,20 @@ void separate_guests(std::string& ops, std::vector<std::string>& guests, engine:
     if (op.db != engine::kGuestDatabase) own.append(bytes);
   });
   ops = std::move(own);
+}
+
+// The last slot that a walk needs. Each slot that it covers costs time, even if the command does not get there.
+Slot last_slot_of_walk(const engine::Database& database, const protocol::Step& step, protocol::CommandId command) {
+  if (step.last <= step.slot || step.slot == kSlotCount - 1) return step.slot;
+  const auto last_within = [&](Slot first, size_t keys) {
+    const protocol::SlotRange slots{first, step.last};
+    return database.first_slots({&slots, 1}, step.db, keys).front().last;
+  };
+  if (command == protocol::CommandId::keys) return last_within(step.slot, kWalkedKeysMax);
+  if (command != protocol::CommandId::scan) return step.last;
+  // The cursor may be at the end of the first slot. One more slot completes the page. The new cursor may point to the
+  // slot after that, and the leader would go on if that slot were not covered.
+  return std::min<Slot>(step.last, last_within(step.slot + 1, engine::scan_count(step.args)) + 2);
 }
 
 }  // namespace
@@ -501,6 +522,116 @@ protocol::StepResult Branch::execute(const Step& step, const engine::ParsedStep&
   if (result.changed && store_.arrivals.any_large()) store_.arrivals.note_change(slot, parsed.keys);
   if (result.changed) provisional.add(change, std::move(made), undo.bytes());
   return result;
+}
+
+// ---- KEYS, SCAN and the like, over ranges of slots [ask-at-once] ----------------------------------------------------
+
+// Covers the slots up to the first one for which it would have to wait. A transaction that has voted may be
+// acknowledged already [prepared-hidden]; it waits for nobody, so waiting for it is safe.
+protocol::StepResult Branch::walk(const Step& step, const engine::ParsedStep& parsed) {
+  const TransactionLocks& locks = store_.locks();
+  std::vector<protocol::TransactionId> earlier;
+  for (const TransactionLocks::Recorded& lock : locks.recorded(step.slot)) earlier.push_back(lock.id);
+  fiber_->wait_until([&] {
+    return !store_.busy.contains(step.slot) && std::none_of(earlier.begin(), earlier.end(), [&](const auto& id) {
+      return locks.is_recorded(step.slot, id);
+    });
+  });
+  check_head(step.slot, step.epoch);
+  if ((step.hashes.empty() ? 0 : step.hashes[0]) != view_.table.era()) give_up(Verdict::moved);  // [walks-repeat]
+  if (store_.fallback_audit.has_open_slots()) give_up(Verdict::moved);  // [walks-after-setback]
+  const auto is_open = [&](Slot slot) {
+    return slot < kSlotCount && store_.chains().heads(slot, 0) && !store_.busy.contains(slot) &&
+           locks.recorded(slot).empty();
+  };
+  engine::Database& database = *store_.database();
+  const protocol::CommandId command = parsed.command->id;
+  const Slot last = last_slot_of_walk(database, step, command);
+  protocol::SlotRange slots{step.slot, step.slot};
+  while (slots.last < last && is_open(slots.last + 1)) ++slots.last;
+
+  store_.provisional->hide(slots, &id_);
+  const auto time_of_key = store_.time_of_keys(now_, &id_);
+  engine::ExecContext context;
+  context.now = now_;
+  context.expiry_stops_at = expiry_stops_at();
+  context.time_of_key = &time_of_key;
+  context.random = &random_;
+  context.slots = {&slots, 1};
+  if (step.hashes.size() > 1) context.page = step.hashes[1];
+  protocol::StepResult result;
+  result.last = slots.last;
+  engine::Ops ops;
+  const Status ran = engine::run_step(database, step, parsed, context, result.reply, ops);
+  ASSERT(ran.ok() && ops.empty(), "a walk only reads");
+
+  PartRecorder recorder = store_.prepared.recorder(*fiber_, id_, now_);
+  for (Slot slot = slots.first; slot <= slots.last; ++slot) recorder.rest_on(slot, {});
+  uint64_t keys_max = command == protocol::CommandId::keys ? engine::kKeysPerPage : 0;
+  if (context.page.value_or(0) != 0) keys_max = engine::kKeysPerPage;
+  if (command == protocol::CommandId::scan) keys_max = engine::scan_count(step.args);
+  fiber_->pace(slots.last - slots.first + std::min<uint64_t>(keys_max, database.counts(context.slots, step.db).keys));
+  recorder.wait_for_commits();
+  return result;
+}
+
+// ---- keys stay usable while values travel [draft-values, reads-pass-copies] -----------------------------------------
+
+// [flush-locks-its-databases]. What a step finds of a moving key must stay true, whatever the outcome of the flush is.
+// A flush that has voted may be applied in pieces, between which a fallback is in no database.
+void Branch::pass_flush(const Step& step) {
+  store_.provisional->hide({step.slot, step.slot}, &id_);
+  const engine::KeyStore& keys = store_.database()->store();
+  const auto has = [&](std::string_view name, uint8_t db) {
+    return keys.find(keys.key_in(step.slot, name, db)) != nullptr;
+  };
+  for (uint8_t db = 0; db <= engine::kGuestDatabase; ++db) {
+    if (db != engine::kGuestDatabase && !store_.locks().is_being_flushed(step.slot, only_database(db))) continue;
+    const engine::MoveTrace fallback{view_.table.trace_era(step.args[0]), db, step.args[0]};
+    if (has(step.args[0], db) || has(fallback.name(), engine::kFallbackDatabase)) give_up(Verdict::busy);
+  }
+}
+
+// The other members apply one piece while the head applies the next.
+void Branch::extend_draft(const Step& step, Part& part) {
+  const Slot slot = step.slot;
+  const engine::Database& database = *store_.database();
+  const std::string_view name = step.args[1];
+  const std::optional<std::string> ops = engine::ops_for_key(step.args[2], engine::kArrivalDatabase, name, fiber_);
+  if (!ops || author_of_draft(name) != id_) give_up(Verdict::refused, engine::kMalformedValue);
+  check_head(slot, step.epoch);
+  const uint64_t hash = database.hash_of(step.args[0]);
+  if (step.last == Step::kFetches && !store_.arrivals.is_large(slot, hash)) {
+    store_.arrivals.note_large(slot, hash);
+    store_.locks().note_change();
+  }
+  const auto bytes_of_draft = [&]() -> uint64_t {
+    const engine::KeyStore& keys = store_.database()->store();
+    const engine::Entry* const draft = keys.find(keys.key_in(slot, name, engine::kArrivalDatabase));
+    return draft == nullptr ? 0 : draft->memory_bytes();
+  };
+  const uint64_t before = bytes_of_draft();
+  store_.prepared.recorder(*fiber_, id_, now_).extend_draft(slot, name, *ops);
+  store_.provisional->count_drafts(slot, id_, std::max(bytes_of_draft(), before) - before);
+  const Chains& chains = store_.chains();
+  const Sequence previous = std::exchange(part.drafted, chains.applied(slot));
+  fiber_->wait_until([&] { return !chains.heads_under(slot, step.epoch) || chains.committed(slot) >= previous; });
+}
+
+protocol::StepResult Branch::peek(const Step& step, const engine::ParsedStep& parsed, const Part& part) {
+  protocol::StepResult result = execute(step, parsed, part);
+  if (step.last != 0 && result.reply.size() > step.last) std::string(kPeekTooLong).swap(result.reply);
+  return result;
+}
+
+// A transaction hides the key here before it decides to move it. So a key that is visible has no newer value elsewhere.
+void Branch::check_peek(const Step& step, std::string_view key) {
+  const engine::Database& database = *store_.database();
+  const uint64_t hash = database.hash_of(key);
+  const bool is_visible = store_.locks().is_free(step.slot, {&hash, 1}, TransactionLocks::Use::read) &&
+                          is_in_any_database(database, step.slot, key);
+  const bool has_expired = database.deadline_of(step.slot, key, step.db) <= std::max(now_, clock_of(step.slot));
+  if (!is_visible || has_expired) give_up(Verdict::refused, protocol::errors::kKeysInUse);
 }
 
 // ---- the vote -------------------------------------------------------------------------------------------------------

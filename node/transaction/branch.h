@@ -87,7 +87,7 @@ class Branch {
   [[nodiscard]] bool has_room(const Step& step, const engine::ParsedStep& parsed, Part& part);
   [[nodiscard]] protocol::StepResult execute(const Step& step, const engine::ParsedStep& parsed, const Part& part);
   [[nodiscard]] protocol::StepResult walk(const Step& step, const engine::ParsedStep& parsed);
-  // For values that travel (branch_moves.cc).
+  // For values that travel.
   void pass_flush(const Step& step);
   void extend_draft(const Step& step, Part& part);
   void check_peek(const Step& step, std::string_view key);
