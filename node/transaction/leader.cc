@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "node/transaction/group_run.h"
 #include "node/usage/usage.h"
 #include "protocol/command/lock_call.h"
 #include "protocol/reply.h"
@@ -17,8 +18,8 @@ using Verdict = protocol::Vote::Verdict;
 
 // A group that has met so many conflicts breaks up. Its scripts keep finding keys that others have locked.
 constexpr size_t kGroupConflictsMax = 3;
-// A shorter transaction does not wait for the bytes of others.
-constexpr size_t kHeavyBytesMin = 2048;
+// Before the next attempt, where no event says that the cause of a wait is gone.
+constexpr Micros kPause = 2 * kMicrosPerMilli;
 
 // Only steps count in the statistics of slots, so a script that computes would not show there [overload-named].
 void count_computing(LedTransaction& led, SlotStatistics& statistics) {
@@ -77,7 +78,7 @@ void TransactionLeader::begin(const RequestContext& requested, std::string_view 
   }
   queues_.add(running);
   if (!GroupQueues::is_first(running)) return wait(running, Cause::turn);
-  due_.empty() ? start_attempt(running) : wait(running, Cause::room);
+  line_.any_due() ? wait(running, Cause::room) : start_attempt(running);
 }
 
 // As a request, the command has a digest, by which a crash is blamed on it [crash-once].
@@ -139,7 +140,7 @@ bool TransactionLeader::attach_retry(const RequestContext& again) {
 }
 
 bool TransactionLeader::is_full_for(size_t bytes) const {
-  return bytes >= kHeavyBytesMin && running_.size() > 1 && request_bytes_ > store_.memory.queue_bytes_max();
+  return bytes >= StartLine::kHeavyBytesMin && running_.size() > 1 && request_bytes_ > store_.memory.queue_bytes_max();
 }
 
 bool TransactionLeader::awaits_still_ring() const {
@@ -158,41 +159,24 @@ bool TransactionLeader::leads_write(Slot home) const {
 void TransactionLeader::forget(Running& running) {
   const uint64_t number = running.number;
   writes_.erase(write_of(running.requested));
-  unlist(running);
+  line_.remove(running);
   if (Running* const later = running.position.later) {  // the wait for its own client does not count
     later->waiting.end(WaitKind::queue);
     wait(*later, Cause::turn);
   }
-  if (Running* const next = queues_.remove(running)) make_due(*next);
+  if (Running* const next = queues_.remove(running)) line_.make_due(*next);
   request_bytes_ -= held_bytes_of(running.payload);
   running_.erase(number);
 }
 
 // ---- an attempt -----------------------------------------------------------------------------------------------------
 
-bool TransactionLeader::is_outdated(const Running& running) const {
-  return inputs_.sessions.users().is_outdated(running.users_revision);
-}
-
-// The oldest transaction begins first.
 void TransactionLeader::start_due() {
-  for (; !paused_.empty() && paused_.begin()->first <= view_.now.mono; paused_.erase(paused_.begin())) {
-    due_.insert(paused_.begin()->second);
+  line_.end_pauses(view_.now.mono);
+  for (std::optional<uint64_t> number = line_.next(); number && has_room(); number = line_.next()) {
+    Running& running = running_.at(*number);
+    is_out_of_patience(running) ? give_up(running) : start_attempt(running);
   }
-  while (Running* const running = next_to_start()) {
-    is_out_of_patience(*running) ? give_up(*running) : start_attempt(*running);
-  }
-}
-
-TransactionLeader::Running* TransactionLeader::next_to_start() {
-  const std::set<uint64_t>& line = !heavy_.empty() && has_room_for_bytes() ? heavy_ : due_;
-  return line.empty() || !has_room() ? nullptr : &running_.at(*line.begin());
-}
-
-// [in-flight-is-no-data]
-bool TransactionLeader::waits_for_bytes(const Running& running) const {
-  const bool is_behind_other = !heavy_.empty() && *heavy_.begin() < running.number;
-  return running.weight() >= kHeavyBytesMin && (is_behind_other || !has_room_for_bytes());
 }
 
 // Its sender asks the next head, or judges the request again. The later transactions of its client go back with it
@@ -211,14 +195,14 @@ void TransactionLeader::send_back(Running& running, size_t too_long) {
 void TransactionLeader::start_attempt(Running& running) {
   ASSERT(GroupQueues::is_first(running) && running.attempt == nullptr, "a queue has one attempt at a time");
   const Slot home = running.requested.slot;
-  if (!view_.serving() || !store_.chains().heads(home, 0) || is_outdated(running)) return send_back(running);
+  if (!view_.serving() || !store_.chains().heads(home, 0) || running.is_outdated(inputs_)) return send_back(running);
   if (const session::Quarantine::Entry* const crash = view_.quarantine.find(running.request)) {
     store_.committer.refuse(running.requested, session::Quarantine::unknown_outcome(*crash));
     forget(running);
     return;
   }
   if (const std::optional<Cause> cause = lack_of_room(running)) return wait(running, *cause);
-  unlist(running);
+  line_.remove(running);
   running.waiting.end(WaitKind::queue);
   running.waiting.end(WaitKind::receipt);
   const TransactionId id{home, store_.chains().epoch(home), ++last_number_};
@@ -226,12 +210,10 @@ void TransactionLeader::start_attempt(Running& running) {
   ++counts_.attempts;
   running.attempt = std::make_unique<Attempt>(view_, store_, messenger_, tasks_, id, bytes_);
   const auto work = [this, &running](PacedFiber& fiber) {
-    running.attempt->begin(fiber);
-    lock_keys(running);
-    execute(running);
+    GroupRun(view_, store_, inputs_, line_, running).run(fiber);
   };
   running.group = {tasks_.start(work, [this, &running] { conclude(running); }), {&running}, false, view_.now.mono};
-  carry(running, running.weight());
+  line_.carry(running, running.weight());
 }
 
 // [late-is-void]: only the present attempt counts.
@@ -265,7 +247,7 @@ void TransactionLeader::on_vote(ConnId via, const protocol::Vote& vote) {
 // [vote-under-lease]: under the lease and the epoch in which the votes were asked for. A sender that has heard nothing
 // may have given the transaction up and written again: then it must not run behind that [run-once].
 void TransactionLeader::conclude(Running& first) {
-  const RequestDigest request = digest_of_group(first);
+  const RequestDigest request = first.digest_of_group();
   const Activity activity(request);
   const Attempt& attempt = *first.attempt;
   if (attempt.failure()) return fail(first, Attempt::Failure(*attempt.failure()));
@@ -336,13 +318,13 @@ void TransactionLeader::end_attempt(Running& running, bool committed) {
     member->scripts.reset();
     std::string().swap(member->reply);
   }
-  carry(running, 0);
+  line_.carry(running, 0);
   running.group = {};
   running.attempt.reset();
 }
 
 void TransactionLeader::set_aside(Running& running) {
-  if (Running* const next = queues_.set_aside(running)) make_due(*next);
+  if (Running* const next = queues_.set_aside(running)) line_.make_due(*next);
 }
 
 // [group-apart]: nothing has run, and these members get attempts of their own. They will wait for each other's keys.
@@ -418,6 +400,101 @@ void TransactionLeader::refuse(Running& running, std::string_view error) {
   forget(running);
 }
 
+// ---- waits, and their limits [named-waits] --------------------------------------------------------------------------
+
+// REQUIRES: it has no attempt. Unless the cause is its turn, it is the first of its queue.
+void TransactionLeader::wait(Running& running, Cause cause) {
+  if (cause == Cause::output) running.waiting.end(WaitKind::queue);  // its router decides how long that takes
+  running.waiting.begin(cause, view_.now.mono);
+  if (!GroupQueues::is_first(running)) return;
+  if (cause == Cause::turn || cause == Cause::room || cause == Cause::keys || is_out_of_patience(running))
+    return line_.make_due(running);
+  if (cause == Cause::bytes) return line_.make_heavy(running);
+  if (cause == Cause::output || cause == Cause::receipt) set_aside(running);  // other routers may have room
+  Micros pause = cause == Cause::output ? kCheckInterval / 4 : kPause;
+  if (cause == Cause::log) pause = view_.request_timeout();  // only a new cluster map can show a log that counts
+  line_.pause(running, view_.now.mono + pause);
+}
+
+// [work-needs-room]. Held replies count too, because one acknowledgement can put all of them on the link.
+std::optional<Cause> TransactionLeader::lack_of_room(const Running& running) {
+  const Destination& to = running.requested.to;
+  // A request of another client waits for the link twice: before it begins, and with its reply.
+  if (2 * to.receiver->backlog(to) + store_.committer.outbox().bytes() > store_.memory.queue_bytes_max())
+    return Cause::output;
+  if (running.needs_receipt(store_.chains().senders())) return Cause::receipt;
+  if (line_.waits_for_bytes(running)) return Cause::bytes;
+  return has_room() ? std::nullopt : std::optional(Cause::room);
+}
+
+bool TransactionLeader::is_out_of_patience(const Running& running) const {
+  if (running.attempt != nullptr || running.is_member || running.position.earlier != nullptr) return false;
+  const WaitRule rule = running.waiting.rule();
+  if (running.fails_fast && rule.fails_followers) return true;
+  const Micros since = std::max(running.waiting.since(), rule.kind == WaitKind::queue ? concluded_at_ : 0);
+  return since <= view_.now.mono - rule.patience(view_.request_timeout());
+}
+
+// The later transactions of its client have waited for the same outage [pipeline-fails-together].
+void TransactionLeader::give_up(Running& running) {
+  const WaitRule rule = running.waiting.rule();
+  if (rule.error.empty()) return send_back(running);
+  if (rule.kind == WaitKind::outage) {
+    for (Running* later = running.position.later; later != nullptr; later = later->position.later)
+      later->fails_fast = true;
+  }
+  refuse(running, rule.error);
+}
+
+void TransactionLeader::tell_sender(Running& running) {
+  running.tells_at = view_.now.mono + view_.request_timeout() / 2;
+  if (view_.lacks_steady_lease()) return;
+  const Destination& to = running.requested.to;
+  const protocol::Reply told{to.request, store_.chains().epoch(running.requested.slot), protocol::ReplyStatus::in_line};
+  messenger_.send(to.link, protocol::FrameType::reply, encode(told));
+}
+
+// [group-apart]: neither the members of a slow attempt nor those behind them wait for its end.
+void TransactionLeader::check_pace(Running& first) {
+  if (view_.now.mono < first.group.since + GroupRun::slow_after(view_)) return;
+  first.waiting.end(WaitKind::outage);
+  line_.carry(first, 0);
+  first.group.is_shared ? break_up(first) : set_aside(first);
+}
+
+// A sender gives its request up after request-timeout-ms without a message, and then nobody knows whether it ran. So it
+// is told in time that the transaction is in flight, or that is refused before [abort-is-told].
+void TransactionLeader::check_timeouts() {
+  const Micros now = view_.now.mono;
+  check_at_ = running_.empty() ? kNever : now + kCheckInterval;
+  const Micros timeout = view_.request_timeout();
+  uint64_t number = 0;
+  for (auto at = running_.begin(); at != running_.end(); at = running_.upper_bound(number)) {
+    Running& running = at->second;
+    number = running.number;
+    if (running.attempt != nullptr) check_pace(running);
+    // An attempt may take any time while it gets on: a script runs until SCRIPT KILL, as in one slot.
+    const WaitRule stalled = rule_for(Cause::turn);
+    if (running.attempt != nullptr && running.attempt->waits_since() <= now - stalled.patience(timeout)) {
+      refuse(running, stalled.error);
+      continue;
+    }
+    if (is_out_of_patience(running)) {
+      give_up(running);
+      continue;
+    }
+    if (now >= running.tells_at) tell_sender(running);
+    if (running.attempt == nullptr && running.begins_at <= now && GroupQueues::is_first(running)) {
+      start_attempt(running);  // also without room, because its home may have moved
+    }
+  }
+}
+
+Micros TransactionLeader::next_tick() const {
+  if (line_.next() && has_room()) return view_.now.mono;
+  return std::min(check_at_, line_.next_pause_end());
+}
+
 // ---- what happens besides -------------------------------------------------------------------------------------------
 
 void TransactionLeader::fail_if(const std::function<bool(const Attempt&)>& concerned, bool has_lost_link) {
@@ -434,7 +511,7 @@ void TransactionLeader::link_closed(ConnId link) {
 void TransactionLeader::follow_table(bool all) {
   fail_if([&](const Attempt& attempt) { return all || !attempt.fits(view_.table); }, false);
   for (auto& [number, running] : running_) {
-    if (running.attempt == nullptr && running.waiting.cause() == Cause::log) make_due(running);
+    if (running.attempt == nullptr && running.waiting.cause() == Cause::log) line_.make_due(running);
   }
 }
 

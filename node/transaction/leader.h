@@ -1,6 +1,6 @@
 // Leads the transactions over several slots whose home this node heads (docs/design/transactions.md; [all-or-nothing]).
-// Each runs on a fiber. Its commands run as steps at the heads of their keys, and a two-phase commit ends it, whose
-// decision is a record of home.
+// Each runs on a fiber (group_run.h). Its commands run as steps at the heads of their keys, and a two-phase commit ends
+// it, whose decision is a record of home.
 //
 // A transaction is attempted until it is decided or answered. When a key is locked, or expires before it is claimed,
 // the next attempt first claims all keys that are known by then, in order, and waits in line for them. The transaction
@@ -19,7 +19,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -29,6 +28,7 @@
 
 #include "node/transaction/group_queues.h"
 #include "node/transaction/participant.h"
+#include "node/transaction/start_line.h"
 
 namespace chainring::node {
 
@@ -43,8 +43,7 @@ class TransactionLeader {
   using TransactionId = protocol::TransactionId;
 
   static constexpr Micros kCheckInterval = 50 * kMicrosPerMilli;  // of the transactions in flight
-                                                                  // At once. Further transactions wait without a fiber.
-  static constexpr size_t kAttemptsMax = 1024;
+  static constexpr size_t kAttemptsMax = 1024;                    // at once; further ones wait without a fiber
 
   struct Counts {
     uint64_t committed = 0;  // those without a change are not counted
@@ -108,27 +107,10 @@ class TransactionLeader {
   }
 
   [[nodiscard]] bool has_room() const { return attempts_.size() < kAttemptsMax && !store_.executions.is_crowded(); }
-  [[nodiscard]] bool has_room_for_bytes() const { return carried_bytes_ < store_.memory.room_for_transactions(); }
-  [[nodiscard]] bool waits_for_bytes(const Running& running) const;
-  [[nodiscard]] Running* next_to_start();
-  void carry(Running& first, uint64_t bytes) { carried_bytes_ += bytes - std::exchange(first.group.bytes, bytes); }
-  [[nodiscard]] bool is_outdated(const Running& running) const;
-  // An attempt that takes longer than this holds nobody else back any more.
-  [[nodiscard]] Micros slow_after() const { return view_.request_timeout() / 8; }
-  // The request that is blamed for a crash in the work that the members have in common. Several members name none.
-  [[nodiscard]] static RequestDigest digest_of_group(const Running& first) {
-    return first.group.members.size() == 1 ? first.request : RequestDigest();
-  }
   [[nodiscard]] bool prepare_to_join(Running& running) const;
   void start_due();
   void start_attempt(Running& running);
   void send_back(Running& running, size_t too_long = 0);  // see ReplyReceiver::too_long()
-  // On the fiber (leader_execution.cc).
-  void identify(Attempt& attempt, Running& member) const;
-  void locate_keys(Attempt& attempt, Running& member);
-  void lock_keys(Running& first);
-  void execute(Running& first);
-  [[nodiscard]] DeferredReply start(Attempt& attempt, Running& member, const protocol::QueuedCommand& command);
 
   void conclude(Running& first);
   void note_moves(Attempt& attempt);
@@ -142,12 +124,9 @@ class TransactionLeader {
   void leave_to_own_fetch(Running& running);
   void refuse(Running& running, std::string_view error);
   void forget(Running& running);  // destroys it
-  // Waiting (leader_waits.cc).
+
   void wait(Running& running, Cause cause);
-  void make_due(Running& running);
-  void unlist(const Running& running);
   [[nodiscard]] std::optional<Cause> lack_of_room(const Running& running);
-  [[nodiscard]] bool needs_receipt(const Running& running);
   void give_up(Running& running);
   void tell_sender(Running& running);  // that the transaction is in flight
   void check_timeouts();
@@ -165,14 +144,11 @@ class TransactionLeader {
   std::map<uint64_t, Running> running_;  // by arrival
   std::map<Write, Running*> writes_;     // those with a request number
   GroupQueues queues_;
-  // The first transaction of each queue is in one of the next four.
+  // The first transaction of each queue is in one of the next two.
   std::map<TransactionId, Running*> attempts_;
-  std::set<std::pair<Micros, uint64_t>> paused_;  // begins_at and number of those whose attempt has failed
-  std::set<uint64_t> due_;                        // the numbers of those that wait for room
-  std::set<uint64_t> heavy_;                      // and of those that wait until fewer bytes are in flight
-  uint64_t carried_bytes_ = 0;                    // the sum of LedTransaction::Group::bytes
-  uint64_t request_bytes_ = 0;                    // of running_
-  Micros concluded_at_ = 0;                       // when the last attempt succeeded
+  StartLine line_{store_.memory};
+  uint64_t request_bytes_ = 0;  // of running_
+  Micros concluded_at_ = 0;     // when the last attempt succeeded
   uint64_t last_number_ = 0;
   Micros check_at_ = kNever;
   Counts counts_;

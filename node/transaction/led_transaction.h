@@ -40,7 +40,7 @@ struct LedTransaction {
   bool given_up = false;           // by its sender, which has written again since
   bool fails_fast = false;         // see WaitRule::fails_followers
   Waiting waiting;                 // only TransactionLeader::wait() begins a wait
-  Micros begins_at = 0;            // of its next attempt, at the earliest
+  Micros begins_at = 0;            // of its next attempt, at the earliest; StartLine sets it
   Micros interrupted_at = kNever;  // when a change of the cluster first ended one of its attempts
   Micros tells_at = 0;             // when its sender is told next that it is in flight
 
@@ -48,6 +48,16 @@ struct LedTransaction {
   [[nodiscard]] size_t weight() const {
     constexpr size_t kLongReplyBytes = size_t{256} << 10;
     return payload.size() + (requested.expects_long_reply ? std::min<size_t>(requested.room, kLongReplyBytes) : 0);
+  }
+
+  // Whether a right has been revoked since it was admitted [requests-state-revision].
+  [[nodiscard]] bool is_outdated(const PlanInputs& inputs) const {
+    return inputs.sessions.users().is_outdated(users_revision);
+  }
+  // Whether its sender has to confirm earlier replies before it may run.
+  [[nodiscard]] bool needs_receipt(DeduplicationTables& senders) const {
+    return requested.number != 0 &&
+           senders.needs_receipt(requested.slot, requested.sender, requested.number, requested.answered_below, true);
   }
 
   // It would hold up the clients of other keys while it waits for one [sweeps-yield].
@@ -79,8 +89,10 @@ struct LedTransaction {
     std::vector<LedTransaction*> members;  // in the order in which they run; this transaction is the first
     bool is_shared = false;                // the attempt has claimed keys for others
     Micros since = 0;                      // when the attempt began to wait, to claim its keys, or to run
-    uint64_t bytes = 0;                    // the weight of its members, while they hold others back
+    uint64_t bytes = 0;                    // see StartLine::carry()
   } group;
+  // The request that is blamed for a crash in the work that the members have in common. Several members name none.
+  [[nodiscard]] RequestDigest digest_of_group() const { return group.members.size() == 1 ? request : RequestDigest(); }
 
   // As a member of the present attempt.
   bool is_member = false;
