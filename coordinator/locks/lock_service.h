@@ -124,10 +124,6 @@ class LockService {
         : trial(context, context.time()), runner(context, trial, lines) {}
   };
 
-  // ---- in lock_service_early.cc
-  void answer_early();
-  [[nodiscard]] bool may_run_early(const Queued& queued) const;
-
   [[nodiscard]] Micros next_batch() const;
   [[nodiscard]] bool has_room() const;
   void run_batch();
@@ -141,6 +137,9 @@ class LockService {
   void propose();
   void answer_after_round();
   [[nodiscard]] Micros next_time_entry() const;
+
+  void answer_early();
+  [[nodiscard]] bool may_run_early(const Queued& queued) const;
 
   void answer(PendingAnswer& pending);
   void bounce_later_on_link(Queue::iterator at);
