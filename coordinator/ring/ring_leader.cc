@@ -6,9 +6,6 @@
 
 namespace chainring::coordinator {
 
-// The longest time until a node of a recovered cluster reaches a coordinator: half a second between two attempts, and
-// the handshake.
-constexpr Micros kFoundAgain = kMicrosPerSecond;
 constexpr Micros kRecordProgressEvery = kMicrosPerSecond / 2;
 
 RingLeader::RingLeader(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers,
@@ -23,20 +20,8 @@ RingLeader::RingLeader(const Environment& env, const RingState& ring, RaftGroup&
                 .repair_after_us = env.micros(Setting::repair_after_ms),
                 .second_copy_us = kDoubtFor}) {
   ++memory_.leaderships;
-  if (ring_.longest_lease() > leases_.length()) {
-    env_.log.info(concat("an earlier leader granted longer leases, so no node counts as failed for the next ",
-                         ring_.longest_lease() / kMicrosPerMilli, " ms"));
-  }
-  witnesses_.follow(ring_);
   follow_count();
   schedule_checks();
-}
-
-// The members of a recovered cluster may hold leases that this leader does not know of.
-void RingLeader::on_founded() { leases_ = inherited_leases(kFoundAgain); }
-
-LeaseBook RingLeader::inherited_leases(Micros patience) const {
-  return {env_.micros(Setting::lease_ms), env_.micros(Setting::drift_margin_ms), ring_, env_.now.mono, patience};
 }
 
 // Input of the planners or of the barrier has changed.
@@ -49,7 +34,7 @@ void RingLeader::schedule_checks() {
 
 void RingLeader::table_changed() {
   schedule_checks();
-  witnesses_.follow(ring_);
+  health_.table_changed();
   change_meter_.follow(memory_.change_timer.last_step(), mover_.copied());
   seal_planner_.table_changed(env_.now.mono);
   barrier_.follow(ring_.stop().for_barrier(ring_.ranges()));
@@ -92,6 +77,26 @@ void RingLeader::on_load_report(MemberId member, const protocol::NodeLoad& load)
     mover_.hold_barriers(env_.now.mono + 2 * env_.micros(Setting::heartbeat_ms));
 }
 
+void RingLeader::on_health_report(MemberId member, const protocol::Heartbeat& heartbeat) {
+  health_.on_heartbeat(member, heartbeat);
+  plan_due_ |= kept_.on_report(ring_, member, heartbeat.applied, heartbeat.kept) && loss_planner_.has_unserved_slots();
+}
+
+void RingLeader::end_leases_of_exited() {
+  if (health_.end_leases_of_exited()) schedule_checks();
+  exits_due_ = false;
+}
+
+bool RingLeader::grant_lease(const Member& member, TableVersion applied) {
+  if (log_book_.withholds_lease(member.listed.id)) return false;  // [log-behind]
+  const bool is_first = !leases_.was_granted(member.listed.id);   // only with this lease does it count as running
+  const MemberHealth::Grant grant = health_.grant_lease(member, applied);
+  if (grant == MemberHealth::Grant::refused) return false;
+  if (grant == MemberHealth::Grant::after_lapse || (is_first && scaler_.has_joiners())) schedule_checks();
+  ++memory_.lease_grants;
+  return true;
+}
+
 Spreading RingLeader::forecast_spreading(const RingState& ring, const TargetPlanner& targets) {
   Spreading spreading = mover_.spreader().forecast(ring, targets, env_.now.mono);
   if (spreading.lacks_figures) mover_.spreader().want_census(env_.now.mono);
@@ -115,10 +120,10 @@ void RingLeader::note_log_reports() {
 
 void RingLeader::advance(Millis lock_time) {
   mover_.follow_version(env_.version().current());
-  replicate_lease_length();
+  health_.replicate_lease_length();
   note_log_reports();
-  check_lapses();
-  check_sick_hosts();
+  if (health_.check_lapses()) schedule_checks();
+  if (health_.check_sick_hosts(plan_due_)) schedule_checks();
   const bool majority_ends = group_.majority_ends();
   plan_due_ |= std::exchange(majority_ends_, majority_ends) != majority_ends;
   planner_.skip_renewed_leases(leases_, env_.now.mono);
@@ -148,7 +153,7 @@ void RingLeader::measure_progress() {
 Micros RingLeader::next_tick() const {
   const Micros plan = group_.is_pending(proposed_.plan) ? kNever : next_plan();
   const Micros rules = group_.is_pending(proposed_.rules) ? kNever : rules_check_.next_check();
-  return std::min({plan, rules, lapses_.next_check(), barrier_.next_repeat(), memory_.orderly_stop.next_check()});
+  return std::min({plan, rules, health_.next_check(), barrier_.next_repeat(), memory_.orderly_stop.next_check()});
 }
 
 void RingLeader::follow_count() {
@@ -198,10 +203,144 @@ void RingLeader::check_rules_change() {
   if (!outcome) return;
   rules_due_ = true;  // an outcome that was not accepted or changed nothing is decided again
   if (ring_.key_move().phase == protocol::RulesPhase::prepare) {
-    sick_hosts_.on_key_move(outcome->estimate.bytes);
+    health_.on_key_move(outcome->estimate.bytes);
     mover_.spreader().on_key_move_decided(without_names_of_keys(outcome->refusal), env_.now.mono);
   }
   if (const auto index = group_.propose(*outcome)) proposed_.rules = *index;
+}
+
+// ---- plans ----------------------------------------------------------------------------------------------------------
+
+Micros RingLeader::next_plan() const {
+  const Micros moves = start_planner_.holds_moves() ? kNever : std::min(mover_.next_check(), scaler_.next_check());
+  return std::min({planner_.next_check(), start_planner_.next_check(), loss_planner_.next_check(), moves});
+}
+
+void RingLeader::propose_plan(Millis lock_time) {
+  if (group_.is_pending(proposed_.plan)) return;  // checked again when it has been applied
+  if (const auto index = propose_stop()) {
+    proposed_.plan = *index;
+    return;
+  }
+  plan_due_ = false;
+  Plan plan = planner_.plan(ring_, leases_, env_.now.mono, lock_time);
+  StartPlanner::Plan from_disk;
+  if (!plan.states && !plan.intention) {
+    from_disk = start_planner_.plan(env_.now.mono);
+    plan.intention = seal_planner_.plan(env_.now.mono);
+    if (!plan.intention) plan.intention = from_disk.intention;
+  }
+  if (from_disk.ends_at != 0 && group_.clock().at(env_.now) < from_disk.ends_at)
+    group_.clock().follow(from_disk.ends_at, env_.now.mono);  // what had expired stays so
+  if (from_disk.start) from_disk.start->time = group_.clock().at(env_.now);
+  if (!plan.states && !plan.intention && !from_disk.start && propose_loss()) return;
+  std::optional<raft::Index> last;
+  const auto propose_part = [&](const auto& part) {
+    if (!part) return;
+    plan_due_ = true;  // an entry that was not accepted or changed nothing is planned again
+    if (const auto index = group_.propose(*part)) last = index;
+  };
+  propose_part(plan.states);
+  propose_part(from_disk.start);
+  propose_part(plan.intention);
+  const std::optional<SavedEntry> saves = seal_planner_.news();
+  if (saves) propose_part(log_book_.lengths_of(*saves));
+  propose_part(saves);
+  if (last) deny_leases(plan.gone, *last);
+  if (last) plan_log_.log_plan(plan);
+  // Moves are planned only when nothing is urgent, and when it is settled which nodes are in the ring.
+  if (!plan.states && !plan.intention && !start_planner_.holds_moves() && !propose_scaling()) {
+    const Mover::Plan moves = mover_.plan(ring_, leases_, env_.now.mono);
+    propose_part(moves.target);
+    propose_part(moves.goals);
+    propose_part(moves.intention);
+    propose_part(moves.spreading);
+    if (last) plan_log_.log_moves(moves);
+    plan_log_.announce_spreading(mover_);
+  }
+  // Absent members may be gone when the states are applied, and lost slots may restart empty after a load.
+  if (!plan.states && !start_planner_.holds_moves()) log_lost_slots();
+  if (last) proposed_.plan = *last;
+}
+
+void RingLeader::log_lost_slots() {
+  if (peers_.name_claims().any_waits(env_.now.mono)) {  // a node is about to come back, and what it held is lost then
+    plan_due_ = true;
+    return;
+  }
+  plan_log_.log_lost_slots(leases_, kept_);
+}
+
+// Returns whether members or slots are to be given up.
+bool RingLeader::propose_loss() {
+  const bool is_cache = is_pure_cache(ring_, mover_.targets().memory());
+  LossPlanner::Plan plan = loss_planner_.plan(env_.now.mono, is_cache);
+  if (plan.empty && !is_cache) plan.empty->lost_at = group_.clock().at(env_.now);
+  std::optional<raft::Index> index;
+  const auto propose = [&](const auto& part) {
+    if (part) index = group_.propose(*part);
+    return part.has_value();
+  };
+  if (!propose(plan.end_of_stop) && !propose(plan.given_up) && !propose(plan.recovered_logs) && !propose(plan.empty))
+    return false;
+  plan_due_ = true;  // an entry that was not accepted or changed nothing is planned again
+  if (!index) return true;
+  proposed_.plan = *index;
+  if (plan.given_up) deny_leases(plan.given_up->gone, *index);
+  plan_log_.log_loss(plan);
+  return true;
+}
+
+std::optional<Millis> RingLeader::age_of(Millis recorded) const {
+  if (recorded == 0) return std::nullopt;
+  return std::max<Millis>(0, group_.clock().at(env_.now) - recorded);
+}
+
+BeganEmpty RingLeader::began_empty() const {
+  const std::optional<Millis> age = age_of(ring_.losses().emptied_at);
+  return age ? BeganEmpty{env_.now.mono - *age * kMicrosPerMilli, ring_.losses().emptied_slots} : BeganEmpty{};
+}
+
+// Returns whether nodes are to be added or removed.
+bool RingLeader::propose_scaling() {
+  const std::optional<ScaleEntry> entry = scaler_.plan(ring_, leases_, env_.now.mono);
+  if (!entry) return false;
+  plan_due_ = true;  // an entry that was not accepted or changed nothing is planned again
+  const auto index = group_.propose(*entry);
+  if (!index) return true;
+  proposed_.plan = proposed_.scale = *index;
+  for (const ScaleEntry::Step& step : entry->steps) {
+    const bool adds = step.verb == ReshardVerb::add || step.verb == ReshardVerb::add_workers;
+    env_.log.info(adds ? concat("adding node ", step.name, " to the ring, because it has join yes")
+                       : concat("removing node ", step.name,
+                                " from the ring, because it is beyond the wanted count of ", scaler_.count().nodes));
+  }
+  return true;
+}
+
+std::optional<raft::Index> RingLeader::propose_stop() {
+  if (seal_planner_.stop_is_due(majority_ends_, env_.now.mono)) {
+    env_.log.info(concat(majority_ends_ ? "most coordinators" : "all nodes",
+                         " were asked to exit: the whole cluster shuts down gracefully"));
+    return group_.propose(StopEntry{});
+  }
+  if (const uint32_t slots = seal_planner_.slots_for_crash_seal(); slots > 0) {
+    env_.log.info(
+        concat("all nodes of ", slots, " slots have ended without a leader's seal; these slots are loaded from disk"));
+    const Millis time = std::max(group_.clock().at(env_.now), ring_.stop().time_on_disks());
+    return group_.propose(CrashSealEntry{static_cast<uint32_t>(env_.random.next()), time});
+  }
+  if (!seal_planner_.stop_is_over(majority_ends_, env_.now.mono)) return std::nullopt;
+  env_.log.info("resuming after a graceful shutdown: nodes that hold or have loaded slots serve them again");
+  return group_.propose(StopLapsedEntry{});
+}
+
+void RingLeader::check_orderly_stop() {
+  if (group_.is_pending(proposed_.lapse) || !memory_.orderly_stop.lapsed(leases_, env_.now.mono)) return;
+  if (const auto index = group_.propose(StopLapsedEntry{})) {
+    proposed_.lapse = *index;
+    env_.log.warning("shutdown abandoned: nodes are still running; failure detection resumed");
+  }
 }
 
 }  // namespace chainring::coordinator

@@ -5,15 +5,13 @@
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 
-#include <map>
-
 #include "coordinator/group/peers.h"
-#include "coordinator/health/lapse_judge.h"
-#include "coordinator/health/sick_hosts.h"
+#include "coordinator/health/member_health.h"
 #include "coordinator/ring/barrier.h"
 #include "coordinator/ring/change_meter.h"
 #include "coordinator/ring/log_book.h"
 #include "coordinator/ring/loss_planner.h"
+#include "coordinator/ring/plan_log.h"
 #include "coordinator/ring/planner.h"
 #include "coordinator/ring/ring_memory.h"
 #include "coordinator/ring/rules_check.h"
@@ -34,7 +32,7 @@ class RingLeader {
  public:
   RingLeader(const Environment& env, const RingState& ring, RaftGroup& group, const Peers& peers, RingMemory& memory);
 
-  void on_founded();
+  void on_founded() { health_.on_founded(); }
   void table_changed();
   // A member's statement about itself. Frames of other types are ignored: a later version may say more.
   // REQUIRES: RaftGroup::ready().
@@ -56,19 +54,16 @@ class RingLeader {
   // Proposes a note of the copies that a new process has found. Returns false if the process must not be
   // registered yet [log-noted-first].
   [[nodiscard]] bool note_logs(const protocol::Heartbeat& newcomer);
-  void on_router_report(const protocol::Subscribe& report);
+  void on_router_report(const protocol::Subscribe& report) { health_.on_router_report(report); }
   // The parts of a heartbeat that tell of other members, and of kept copies.
   void on_health_report(MemberId member, const protocol::Heartbeat& heartbeat);
-  void on_name_claimed(MemberId holder) { lapses_.on_name_claimed(holder); }
+  void on_name_claimed(MemberId holder) { health_.on_name_claimed(holder); }
 
   void on_exit() { exits_due_ = true; }  // RingMemory has a new exit [early-failover]
-  [[nodiscard]] bool has_exited(const Member& member) const {
-    return memory_.exits.contains(member.listed.incarnation);
-  }
+  [[nodiscard]] bool has_exited(const Member& member) const { return health_.has_exited(member); }
   // Whether end_leases_of_exited() may have work.
   [[nodiscard]] bool exits_due() const { return exits_due_; }
-  // Ends the leases of the members that have exited, and tells the routers of them. REQUIRES: RaftGroup::ready().
-  void end_leases_of_exited();
+  void end_leases_of_exited();  // see MemberHealth
 
   // Each turn. REQUIRES: RaftGroup::ready().
   void check_orderly_stop();
@@ -80,19 +75,18 @@ class RingLeader {
   void advance(Millis lock_time);
   [[nodiscard]] Micros next_tick() const;
 
-  // Records a lease for a member that has applied this table, unless it may have none. Returns whether it did.
-  // REQUIRES: the leadership was confirmed after its heartbeat came [lease-grant].
+  // See MemberHealth::grant_lease(). Returns whether the member has got a lease.
   [[nodiscard]] bool grant_lease(const Member& member, TableVersion applied);
   // See Spreader::forecast(). It asks for the census that it lacks.
   [[nodiscard]] Spreading forecast_spreading(const RingState& ring, const TargetPlanner& targets);
-  void deny_leases(const std::vector<MemberId>& gone, raft::Index by);
+  void deny_leases(const std::vector<MemberId>& gone, raft::Index by) { health_.deny_leases(gone, by); }
 
   [[nodiscard]] const LeaseBook& leases() const { return leases_; }
   [[nodiscard]] const SealPlanner& seal_planner() const { return seal_planner_; }
   [[nodiscard]] const LogBook& log_book() const { return log_book_; }
   [[nodiscard]] const StartPlanner& start_planner() const { return start_planner_; }
   [[nodiscard]] const KeptBook& kept() const { return kept_; }
-  [[nodiscard]] const SickHosts& sick_hosts() const { return sick_hosts_; }
+  [[nodiscard]] const SickHosts& sick_hosts() const { return health_.sick_hosts(); }
   [[nodiscard]] const Mover& mover() const { return mover_; }
   [[nodiscard]] const Scaler& scaler() const { return scaler_; }
   [[nodiscard]] bool is_scaling_proposed() const { return group_.is_pending(proposed_.scale); }
@@ -109,7 +103,6 @@ class RingLeader {
     raft::Index plan = 0;
     raft::Index activation = 0;
     raft::Index lapse = 0;  // takes an orderly stop back
-    raft::Index lease = 0;  // the longest lease
     raft::Index rules = 0;  // the outcome of a change of the rules
     raft::Index logs = 0;   // the state of an append-only log
     raft::Index scale = 0;  // also counts as a plan
@@ -118,7 +111,6 @@ class RingLeader {
 
   template <class Statement>
   [[nodiscard]] std::optional<Statement> statement_of(const Peer& peer, const protocol::Frame& frame) const;
-  [[nodiscard]] LeaseBook inherited_leases(Micros patience) const;
   void schedule_checks();
   void note_log_reports();
   void measure_progress();
@@ -126,33 +118,20 @@ class RingLeader {
   void renew(const std::vector<IntendedRun>& runs);
   void check_rules_change();
 
-  // ---- in ring_leader_plans.cc
   [[nodiscard]] Micros next_plan() const;
   [[nodiscard]] std::optional<raft::Index> propose_stop();
   void propose_plan(Millis lock_time);
   [[nodiscard]] bool propose_loss();
   [[nodiscard]] bool propose_scaling();
-  void log_plan(const Plan& plan);
-  void log_loss(const LossPlanner::Plan& plan);
-  void log_moves(const Mover::Plan& moves);
-  void announce_spreading();
   void log_lost_slots();
-
-  // ---- in ring_leader_health.cc
-  [[nodiscard]] Micros lease_length_due_at() const;
-  void replicate_lease_length();
-  void check_lapses();
-  void check_sick_hosts();
-  [[nodiscard]] bool begin_time(MemberId for_whom);
 
   const Environment& env_;
   const RingState& ring_;
   RaftGroup& group_;
   const Peers& peers_;
   RingMemory& memory_;
-  // A node that still asks the old leader looks for another one after half a lease.
-  LeaseBook leases_ = inherited_leases(env_.micros(Setting::lease_ms) / 2);
-  std::map<MemberId, raft::Index> leases_denied_;  // declared gone by an entry that is proposed: no lease meanwhile
+  MemberHealth health_{env_, ring_, group_, peers_, memory_.exits, memory_.handovers, memory_.sickness};
+  const LeaseBook& leases_ = health_.leases();
   Barrier barrier_{env_.micros(Setting::heartbeat_ms), ring_.stop().for_barrier(ring_.ranges())};
   Planner planner_;
   SealPlanner seal_planner_{ring_, leases_, memory_.node_endings};
@@ -171,11 +150,8 @@ class RingLeader {
                             {.empty_on_loss = env_.settings.text(Setting::on_loss) == "empty",
                              .patience = std::max(env_.micros(Setting::repair_after_ms), leases_.length()),
                              .empties_pure_cache = env_.settings.text(Setting::on_loss) != "wait"}};
-  WitnessBook witnesses_;
-  LapseJudge lapses_{ring_, leases_, witnesses_, memory_.handovers, env_.now.mono};
-  SickHosts sick_hosts_{ring_,        leases_, witnesses_, memory_.sickness, env_.micros(Setting::slow_host_ms),
-                        env_.now.mono};
   RulesCheck rules_check_{memory_.rules_change, env_.now.mono};
+  PlanLog plan_log_{env_, ring_};
   PatternVerdict pattern_verdict_;
   Proposed proposed_;
   Micros record_progress_at_ = 0;
@@ -184,9 +160,6 @@ class RingLeader {
   bool plan_due_ = false;
   bool barrier_due_ = false;
   bool rules_due_ = false;
-  bool has_announced_spreading_ = false;
-  uint32_t lost_slots_ = 0;  // as last logged, like the next one
-  uint32_t standing_slots_ = 0;
 };
 
 }  // namespace chainring::coordinator
