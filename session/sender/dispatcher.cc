@@ -2,13 +2,14 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
+#include <utility>
 
 #include "base/check.h"
 #include "base/text.h"
 #include "protocol/reply.h"
 #include "protocol/slot.h"
 #include "session/sender/joint_reads.h"
-#include "session/users/judge.h"
 
 namespace chainring::session {
 namespace {
@@ -35,12 +36,33 @@ protocol::InFlow flow_of(const SlotGate& gate, const Outstanding& request, const
   return flow;
 }
 
+// Nothing of the flow is in flight. The numbers in a flow must ascend, because no receipt covers a later write before
+// it covers an earlier one [replies-kept].
+void take_numbers_back(SlotGate& gate, const Flow& flow) {
+  Outstanding* first = flow.first;
+  for (Outstanding* request = first; request != nullptr; request = request->own_next) {
+    if (request->may_have_written()) first = request->own_next;
+  }
+  for (Outstanding* request = first; request != nullptr; request = request->own_next) gate.take_number_back(*request);
+}
+
+// Requests that were routed again have come slot by slot. The client's next reply must not wait behind later ones,
+// which may lack room [oldest-passes].
+void put_in_order(Outstanding& request, LastRequests& index) {
+  const auto can_move = [](const Outstanding* one) {
+    return one != nullptr && one->stage == Stage::parked && one->number == 0;
+  };
+  while (can_move(&request) && can_move(request.own_previous) &&
+         request.own_previous->to.ticket.position > request.to.ticket.position)
+    SlotGate::move_ahead(request, index);
+}
+
 }  // namespace
 
 Dispatcher::Dispatcher(Lanes& lanes, Receiver& receiver, const Quarantine& quarantine, Random& random, Place first)
     : lanes_(lanes),
       receiver_(receiver),
-      quarantine_(quarantine),
+      refusals_(quarantine, lanes),
       random_(random),
       gates_(first),
       joint_reads_(std::make_unique<JointReads>(*this)),
@@ -51,6 +73,8 @@ Dispatcher::~Dispatcher() = default;
 
 size_t Dispatcher::outstanding() const { return pool_.size() + joint_reads_->size(); }
 
+// ---- taking requests
+
 Outstanding& Dispatcher::keep(const Submission& submission) {
   Outstanding& request = pool_.add(submission.deadline);
   request.place = submission.place;
@@ -60,11 +84,7 @@ Outstanding& Dispatcher::keep(const Submission& submission) {
   request.may_have_run = false;
   request.misplaced = false;
   request.lost_at.fill(kNoMember);
-  request.quarantine_version = 0;
-  request.is_forbidden = false;
-  if (judge_ != nullptr) {
-    request.user = submission.user != nullptr ? *submission.user : judge_->user_of_scripts(submission.to.ticket);
-  }
+  refusals_.add(request, submission.to.ticket, submission.user);
   request.alone = submission.alone;
   request.holds = false;
   request.was_sent = false;
@@ -84,7 +104,7 @@ void Dispatcher::discard(SlotGate& gate, Outstanding& request) {
   order_.remove(request);
   pool_.remove(request);
   misplaced_ -= request.misplaced ? 1 : 0;
-  forbidden_ -= request.is_forbidden ? 1 : 0;
+  refusals_.remove(request);
 }
 
 void Dispatcher::look_ahead(std::span<const Place> places) {
@@ -109,20 +129,8 @@ void Dispatcher::look_ahead(Lane& lane, uint64_t id) {
   for_each_request([this](const Outstanding& request) { load_ahead(&gates_[request.place]); });
 }
 
-[[gnu::noinline]] bool Dispatcher::refuse_at_once(const Submission& submission) {
-  const RawRequest raw = submission.raw();
-  std::string error;
-  if (const Quarantine::Entry* const crash = quarantine_.find(raw)) {
-    error = quarantine_.refusal(*crash);
-  } else if (judge_ != nullptr && revoked_at_ != 0) {
-    error = judge_->refusal_now(submission.to.ticket, raw);
-  }
-  if (!error.empty()) refused_.emplace_back(submission.to, protocol::error_reply(error));
-  return !error.empty();
-}
-
 [[gnu::flatten, gnu::noinline]] void Dispatcher::submit(const Submission& submission, Micros now) {
-  if ((!quarantine_.empty() || revoked_at_ != 0) && refuse_at_once(submission)) return;
+  if (refusals_.may_refuse_new() && refusals_.refuse_new(submission.to, submission.raw())) return;
   if (joint_due_ != kNever || (submission.flags & protocol::kRequestSpans) != 0) [[unlikely]] {
     if (joint_reads_->take_leg(submission, now)) return;
   }
@@ -141,7 +149,7 @@ void Dispatcher::look_ahead(Lane& lane, uint64_t id) {
 // A leg that is still in flight goes to the same member again, because it may be crashing that one [crash-once].
 void Dispatcher::submit_apart(Submission leg, const Past& past, Micros now) {
   leg.flags &= static_cast<uint16_t>(~protocol::kRequestSpans);
-  if (refuse_at_once(leg)) return;
+  if (refusals_.refuse_new(leg.to, leg.raw())) return;
   Outstanding& read = keep(leg);
   read.came_at = past.came_at;
   read.lost(past.lost_at);
@@ -156,6 +164,8 @@ void Dispatcher::submit_apart(Submission leg, const Past& past, Micros now) {
     return send(gate, read, *past.lane, Stage::at_member);
   send_or_park(gate, read, now);
 }
+
+// ---- sending and parking
 
 void Dispatcher::send_or_park(SlotGate& gate, Outstanding& request, Micros now) {
   const bool follows_parked = request.flow != nullptr && !request.alone;
@@ -200,9 +210,9 @@ void Dispatcher::send(SlotGate& gate, Outstanding& request, Lane& lane, Stage st
   gate.sent(request, stage);
   request.sent_at = now_;
   protocol::Request header = gate.header(place, request);
-  if (judge_ != nullptr) {
+  if (refusals_.has_users()) {
     header.flags |= protocol::kRequestJudged;
-    header.judged.revision = judge_->users().list().revision;
+    header.judged.revision = refusals_.users_revision();
     if (request.user != nullptr) header.judged.user = request.user->name();
   }
   if (gate.names_flows()) {
@@ -275,7 +285,7 @@ void Dispatcher::unpark(Outstanding& request) {
 Lane* Dispatcher::reader_for(const SlotGate& gate, Outstanding& read, const Lane* but) {
   if (!read.may_be_replica_read() || !reads_anywhere_) return nullptr;
   const std::span<Lane* const> chain = lanes_.chain(read.place);
-  if (chain.size() < 2 || gate.has_unknown_outcome() || is_refused(read)) return nullptr;
+  if (chain.size() < 2 || gate.has_unknown_outcome() || refusals_.is_refused(read)) return nullptr;
   if (const Outstanding* const before = unanswered_before(read))
     return before->stage == Stage::at_member && before->lane != but ? before->lane : nullptr;
   const bool hot = gate.out() + gate.replica_reads() >= kHotFrom;
@@ -293,6 +303,8 @@ bool Dispatcher::ends_with_sent_write(Place slot, ClientId client) {
   const Outstanding* const last = gates_[slot].last_of(client, last_requests_);
   return last != nullptr && last->is_write() && last->out() && !order_.defers(client, slot);
 }
+
+// ---- replies, and requests that come back
 
 [[gnu::flatten]] void Dispatcher::on_reply(Outstanding& request, const protocol::Reply& reply, std::string_view body,
                                            Micros now) {
@@ -479,6 +491,8 @@ void Dispatcher::mark_misplaced(Outstanding& request) {
   if (!std::exchange(request.misplaced, true)) ++misplaced_;
 }
 
+// ---- ending requests
+
 void Dispatcher::finish(SlotGate& gate, Outstanding& request, Ending ending, std::string_view reply) {
   if (now_ - request.came_at >= slow_after_) receiver_.took_long(request);
   Outstanding* const freed = freed_by(request);
@@ -522,22 +536,15 @@ void Dispatcher::finish_unanswered(SlotGate& gate, Outstanding& request) {
   const Activity activity(request);
   if (request.may_have_written()) gate.note_unknown_outcome();
   const bool unknown = request.may_have_written() && !request.is_numbered_read();
-  const Quarantine::Entry* const crash = quarantine_.find(request.raw());
-  if (request.is_forbidden && !unknown) {
-    finish(gate, request, Ending::replied, protocol::error_reply(protocol::errors::kRightRevoked));
-  } else if (crash == nullptr) {
-    finish(gate, request, unknown ? Ending::unknown : Ending::not_run, unknown ? unknown_reply_ : not_run_reply_);
-  } else if (request.may_have_run || request.was_lost()) {
-    finish(gate, request, Ending::unknown, protocol::error_reply(Quarantine::unknown_outcome(*crash)));
-  } else {
-    finish(gate, request, Ending::replied, protocol::error_reply(quarantine_.refusal(*crash)));
-  }
+  if (const std::optional<Refusals::Error> error = refusals_.error_of(request, unknown))
+    return finish(gate, request, error->ending, error->reply);
+  finish(gate, request, unknown ? Ending::unknown : Ending::not_run, unknown ? unknown_reply_ : not_run_reply_);
 }
 
 void Dispatcher::tick(Micros now) {
   if (joint_due_ <= now) joint_reads_->tick(now);
-  if (!refused_.empty()) {
-    for (const auto& [to, error] : std::exchange(refused_, {})) receiver_.answered(to, Ending::replied, error);
+  if (refusals_.has_replies()) {
+    for (const auto& [to, error] : refusals_.take_replies()) receiver_.answered(to, Ending::replied, error);
   }
   while (pool_.next_deadline() <= now) {
     Outstanding& late = *pool_.begin();
@@ -554,6 +561,345 @@ void Dispatcher::tick(Micros now) {
     for (const Outstanding* const request : room_line_.call(*room_, now)) flows_.wake(*request->flow);
   }
   advance_flows(now);
+}
+
+// ---- requests that have waited: in parked flows [client-order], or deferred [signals-wait]
+
+void Dispatcher::advance_flows(Micros now) {
+  constexpr size_t kSentPerTurnMax = 32'768;
+  if (next_retry_ <= now) {
+    next_retry_ = kNever;
+    gates_.open_ready();
+    flows_.wake_all();
+  }
+  for (size_t sent = 0; flows_.any_due() && sent < kSentPerTurnMax;) sent += advance(flows_.take_due(), now);
+}
+
+// Does whatever can be done for the flow now. Returns the number of requests that have left.
+size_t Dispatcher::advance(Flow& flow, Micros now) {
+  SlotGate& gate = gates_[flow.place];
+  if (has_misplaced()) return_misplaced(gate, flow);
+  if (refusals_.may_refuse_outstanding()) give_up_refused(gate, flow);
+  if (flow.is_stopped) {
+    if (flow.has_in_flight()) return 0;
+    if (is_slot(flow.place)) take_numbers_back(gate, flow);
+    flow.is_stopped = false;
+  }
+  const size_t sent = send_parked(gate, flow, now);
+  // A flow that probes for its gate keeps its turn.
+  if (flow.first == nullptr || (!flow.is_probing && !gate.is_closed() && flow.find(Stage::parked) == nullptr)) {
+    flows_.remove(flow);
+    gates_.remove_parked_flow(gate);
+  }
+  return sent;
+}
+
+// These requests need not wait until the place is served again. There may be thousands of equal ones.
+void Dispatcher::give_up_refused(SlotGate& gate, const Flow& flow) {
+  std::vector<Outstanding*> poison;
+  for (Outstanding* request = flow.first; request != nullptr; request = request->own_next) {
+    if (request->stage == Stage::parked && refusals_.is_refused(*request)) poison.push_back(request);
+  }
+  for (Outstanding* const request : poison) {
+    unpark(*request);
+    finish_unanswered(gate, *request);
+  }
+}
+
+void Dispatcher::schedule_recheck(Micros now) { next_retry_ = std::min(next_retry_, now + RetryTimer::kFirst); }
+
+bool Dispatcher::is_due(const RetryTimer& retry, Micros now) {
+  if (retry.due() > now) next_retry_ = std::min(next_retry_, retry.due());
+  return retry.due() <= now;
+}
+
+// Whether the head may get a request of this flow now.
+bool Dispatcher::is_head_open(const SlotGate& gate, const Flow& flow, Micros now) {
+  if (lanes_.open_lane(flow.place) == nullptr) return false;
+  if (gate.is_closed() && (!gate.wants_probe() || !is_due(gates_.retry_of(gate), now))) return false;
+  return !flow.is_probing || (flow.first->stage == Stage::parked && is_due(flow.retry, now));
+}
+
+// Sends the parked requests in their order, up to one that has to wait.
+size_t Dispatcher::send_parked(SlotGate& gate, Flow& flow, Micros now) {
+  if (flow.first == nullptr || (flow.asks_head && !is_head_open(gate, flow, now))) return 0;
+  const Outstanding* last_write = nullptr;
+  for (Outstanding* next = flow.first; next != nullptr;) {
+    Outstanding& request = *std::exchange(next, next->own_next);
+    if (request.stage != Stage::parked) continue;
+    if (const Refusals::Poison poison = refusals_.check_poison(request, now); poison != Refusals::Poison::clear) {
+      poison == Refusals::Poison::confirmed ? give_up(request) : schedule_recheck(now);
+      return 0;
+    }
+    put_in_order(request, last_requests_);
+    if (request.is_write() && request.own_next == next) last_write = &request;
+  }
+  const bool has_long_replies =
+      room_ != nullptr && room_->expected(flow.first->to.ticket.client) > Window::kLightBytesMax;
+  if (!is_slot(flow.place) || has_long_replies) last_write = nullptr;
+
+  size_t sent = 0;
+  for (Outstanding* request = flow.first; request != nullptr; request = request->own_next) {
+    if (request == last_write) last_write = nullptr;
+    if (request->stage != Stage::parked) continue;
+    // The head might run it before a request that has returned [one-line].
+    if (request->misplaced && !request->may_have_written()) break;
+    // [numbered-reads]
+    const bool gets_number = last_write != nullptr && !request->was_sent && request->may_be_replica_read();
+    if (gets_number) gate.give_number(*request);
+    if (!try_send(gate, *request, !flow.asks_head, is_head_open(gate, flow, now))) {
+      if (gets_number) gate.take_number_back(*request);
+      break;
+    }
+    parked_bytes_ -= request->cost();
+    ++sent;
+  }
+  return sent;
+}
+
+// A read is parked, so that it gets a number if a write of its flow follows [numbered-reads]. What may have happened to
+// a request while it was deferred is also handled as for a parked one.
+void Dispatcher::release_deferred(Micros now) {
+  for (Outstanding* const request : order_.take_free()) {
+    const Activity activity(*request);
+    const std::string_view error = receiver_.has_waited(*request);
+    SlotGate& gate = end_deferral(*request);
+    if (!error.empty()) {
+      finish(gate, *request, Ending::not_run, error);
+    } else if (request->may_be_replica_read() || request->misplaced || refusals_.is_refused(*request) ||
+               receiver_.must_return(request->to)) {
+      park(*request, now);
+    } else {
+      send_or_park(gate, *request, now);
+    }
+  }
+}
+
+SlotGate& Dispatcher::end_deferral(Outstanding& request) {
+  order_.end_deferral(request);
+  parked_bytes_ -= request.cost();
+  gates_[request.place].append(request, last_requests_);
+  return gates_[request.place];
+}
+
+// The deferred requests of its client wait as long. They are extended once, however many requests they wait for.
+void Dispatcher::wait_on(Outstanding& request, Micros deadline) {
+  pool_.extend(request, deadline);
+  Pipeline* const pipeline =
+      request.pipeline != nullptr ? request.pipeline : order_.deferring(request.to.ticket.client, request.place);
+  if (pipeline == nullptr) return;
+  auto& deferred = pipeline->deferred;
+  if (deferred.empty() || (request.stage != Stage::deferred && deferred.front().deadline >= deadline)) return;
+  for (Outstanding& behind : deferred) pool_.extend(behind, deadline);
+}
+
+// Misplaced requests that have not run go back to the receiver, in their order [client-order, run-once]. A write that
+// may have run first asks for its outcome, and a read that is in flight at some member is awaited. The later requests
+// wait. All of them do while a request is in flight to the head, because that may come back too.
+void Dispatcher::return_misplaced(SlotGate& gate, Flow& flow) {
+  std::vector<Outstanding*> not_run;
+  do {  // a request that returns can make later ones return
+    not_run.clear();
+    bool is_unsettled = flow.find(Stage::at_head) != nullptr;
+    const bool any_has_returned = receiver_.any_has_returned();
+    for (Outstanding* request = flow.first; request != nullptr; request = request->own_next) {
+      const bool is_parked = request->stage == Stage::parked;
+      if (any_has_returned && is_parked && receiver_.must_return(request->to)) mark_misplaced(*request);
+      if (!request->misplaced) continue;
+      is_unsettled = is_unsettled || !is_parked || request->may_have_written();
+      if (!is_unsettled) not_run.push_back(request);
+    }
+    for (Outstanding* const request : not_run) {
+      unpark(*request);
+      give_back(gate, *request, [this](const Submission& again) { receiver_.returned(again, Return::misplaced); });
+    }
+  } while (!not_run.empty() && receiver_.any_has_returned());
+}
+
+// A request that has not run begins again: `take` gets it. REQUIRES: it is in hand.
+void Dispatcher::give_back(SlotGate& gate, Outstanding& request, const std::function<void(Submission&)>& take) {
+  if (request.is_forbidden) {
+    request.may_have_run = false;
+    return finish_unanswered(gate, request);
+  }
+  const SharedBytes bytes = std::exchange(request.bytes, {});
+  const protocol::UserRef user = request.user;
+  Submission again{request.place, request.db,       request.flags, bytes,
+                   request.to,    request.deadline, false,         request.client};
+  again.rank = request.rank;
+  again.user = &user;
+  Outstanding* const freed = freed_by(request);
+  discard(gate, request);
+  pool_.recycle(request);
+  const Activity activity(again);
+  take(again);
+  answer_held(gate, freed);
+}
+
+// [abandoned-reads]
+void Dispatcher::drop_parked_reads(const std::function<bool(ClientId, bool has_queue)>& is_gone) {
+  if (flows_.empty()) return;
+  std::vector<Outstanding*> reads;
+  for (Outstanding& request : pool_) {
+    if (request.stage == Stage::parked && !request.is_write() && request.to.operation == nullptr &&
+        is_gone(request.to.ticket.client, request.lacks_room))
+      reads.push_back(&request);
+  }
+  const std::string reply = protocol::error_reply(protocol::kAbandonedRead);
+  for (Outstanding* const read : reads) {
+    unpark(*read);
+    finish(gates_[read->place], *read, Ending::not_run, reply);
+  }
+}
+
+// ---- links that break, open or fall silent, and changes of chains and users
+
+// A read is moved to another member only once: a request that made two members silent is not tried at a third. In a
+// chain of two it is not moved at all, because the silent member may be about to crash in it [crash-once]. When a read
+// moves, the later requests of its client for that slot move with it. They wait for the head when no other member may
+// answer.
+void Dispatcher::on_silent(Lane& lane, Micros now) {
+  joint_reads_->on_silent(lane);
+  std::set<std::pair<Place, ClientId>> moved;
+  for (InFlight* const item : lane.in_flight()) {
+    if (item->kind != InFlight::Kind::request || item->lane != &lane) continue;
+    auto& read = static_cast<Outstanding&>(*item);
+    SlotGate& gate = gates_[read.place];
+    const std::pair whose(read.place, read.to.ticket.client);
+    const bool follows = moved.contains(whose);
+    if (read.is_write() || (read.was_lost() && !follows)) continue;
+    if (lanes_.chain(read.place).size() < kSparesOneFrom) continue;
+    if (lanes_.lane(read.place) != &lane) {
+      if (read.stage != Stage::at_member) continue;
+      read.lost(lane.member());
+      redirect_to_head(gate, read, now);
+    } else {
+      Lane* const other = read.was_lost() ? nullptr : reader_for(gate, read, &lane);
+      if (other == nullptr && !follows) continue;
+      read.lost(lane.member());
+      take_back(gate, read);
+      if (other != nullptr) {
+        send(gate, read, *other, Stage::at_member);
+      } else {
+        stop(read, now);
+      }
+      retry_held_reads(gate, read, now);
+      moved.insert(whose);
+    }
+  }
+}
+
+void Dispatcher::extend(const std::function<bool(Ticket)>& waits, Micros deadline) {
+  std::vector<Outstanding*> waiting;
+  for (Outstanding& request : pool_) {
+    if (request.deadline <= deadline && waits(request.to.ticket)) waiting.push_back(&request);
+  }
+  for (Outstanding* const request : waiting) pool_.extend(*request, deadline);
+  joint_reads_->extend(waits, deadline);
+}
+
+void Dispatcher::on_lost(Outstanding& request, const Lane& lane, Micros now) {
+  const Activity activity(request);
+  SlotGate& gate = gates_[request.place];
+  const bool was_at_member = request.stage == Stage::at_member;
+  const bool may_be_replica_read = !request.was_lost() && lanes_.lane(request.place) == &lane;
+  take_back(gate, request);
+  // A member that went on answering and has lapsed all the same was cut off from the coordinators. No request caused
+  // that.
+  if (lane.silent() || !lanes_.has_lapsed(lane.member())) request.lost(lane.member());
+  if (!may_be_replica_read || !try_replica_read(gate, request)) {
+    if (!was_at_member) return run_again(gate, request, now);
+    stop(request, now);
+  }
+  retry_held_reads(gate, request, now);
+}
+
+// The tail of a chain answers its writes, so an answer may be lost although the link to the head is sound. The head is
+// then asked again, by the number of the write [head-owes].
+template <class Filter>
+void Dispatcher::ask_heads_again(Filter may_lack_answer, Micros now) {
+  std::vector<Outstanding*> writes;
+  for (Outstanding& request : pool_) {
+    if (request.out() && request.is_write() && is_slot(request.place) && may_lack_answer(request))
+      writes.push_back(&request);
+  }
+  for (Outstanding* const write : writes) {
+    SlotGate& gate = gates_[write->place];
+    take_back(gate, *write);
+    run_again(gate, *write, now);
+  }
+}
+
+void Dispatcher::on_broken(const Lane& lane, Micros now) {
+  ask_heads_again([&](const Outstanding& write) { return write.tail == lane.member(); }, now);
+}
+
+void Dispatcher::on_open(Micros now) {
+  follow_version(now);
+  gates_.probe_all_now(now);
+  flows_.retry_all_now(now);
+  next_retry_ = 0;
+}
+
+// A gate that has requests in flight closes, because those must not be passed by one that names its flow.
+void Dispatcher::follow_version(Micros now) {
+  const bool knows_flows = room_ != nullptr && lanes_.leader().version() >= kGrowthVersion;
+  if (std::exchange(knows_flows_, knows_flows) == knows_flows) return;
+  for (const Outstanding& request : pool_) {
+    if (request.stage == Stage::at_head && is_slot(request.place)) gates_.close(gates_[request.place], now);
+  }
+}
+
+void Dispatcher::give_up_forgotten(const std::function<bool(Slot)>& has_lost_records) {
+  std::vector<Outstanding*> writes;
+  for (Outstanding& request : pool_) {
+    const bool may_have_run = request.is_write() && (request.out() || request.may_have_run);
+    if (may_have_run && is_slot(request.place) && has_lost_records(request.place)) writes.push_back(&request);
+  }
+  for (Outstanding* const write : writes) {
+    SlotGate& gate = gates_[write->place];
+    write->out() ? take_back(gate, *write) : unpark(*write);
+    write->may_have_run = true;
+    finish_unanswered(gate, *write);
+  }
+}
+
+// This delays all requests, and runs for each of some dozen tables while slots move. So it touches only the gates that
+// the table concerns: all gates together are far larger than a cache.
+void Dispatcher::on_table(const protocol::TableMessage& table, bool is_new_generation, Micros now) {
+  const auto changed = gates_.learn_epochs(table, is_new_generation);
+  std::vector<Outstanding*> firsts;  // of the flows
+  for (Outstanding& request : pool_) {
+    if (request.stage != Stage::deferred && request.own_previous == nullptr && is_slot(request.place))
+      firsts.push_back(&request);
+  }
+  for (Outstanding* const first : firsts) {
+    for (Outstanding* request = first; request != nullptr; request = request->own_next) follow_chain(*request, now);
+  }
+  // Even a chain that looks as before may have had another tail, in a table that this process has missed.
+  ask_heads_again([&](const Outstanding& write) { return changed[write.place] && write.tail != write.lane->member(); },
+                  now);
+  on_open(now);
+}
+
+// Takes the request back if it is in flight at a member that does not serve the place any more. Such a member can only
+// bounce what it has not executed, or not answer at all.
+void Dispatcher::follow_chain(Outstanding& request, Micros now) {
+  if (!request.out() || request.lane == lanes_.lane(request.place)) return;
+  const std::span<Lane* const> chain = lanes_.chain(request.place);
+  if (request.stage == Stage::at_member && std::ranges::find(chain, request.lane) != chain.end()) return;
+  SlotGate& gate = gates_[request.place];
+  const MemberId member = request.lane->member();
+  if (request.lane->silent() || lanes_.has_lapsed(member)) request.lost(member);
+  take_back(gate, request);
+  if (!request.was_lost() && try_replica_read(gate, request)) return retry_held_reads(gate, request, now);
+  gates_.close(gate, now);
+  run_again(gate, request, now);
+}
+
+// Requests that were bounced for their revision may leave at once.
+void Dispatcher::follow_users(const Judge& judge, Micros now) {
+  if (refusals_.follow_users(judge, pool_)) on_open(now);
 }
 
 }  // namespace chainring::session

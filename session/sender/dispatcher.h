@@ -6,8 +6,7 @@
 // read comes back unanswered, it goes to another member or to the head. A request whose reply a node has declined for
 // its length waits for room (room_line.h).
 //
-// A request that may be poison is not retried: two members lapsed under it [short-turns], or it crashed a process
-// [crash-once]. Nor is one to which its user has lost the right [requests-state-revision].
+// A request that may be poison is not retried. Nor is one to which its user has lost the right (refusals.h).
 //
 // Thread-safety: none. Lanes, the Receiver, the Quarantine and the random source are not owned and outlive it.
 #pragma once
@@ -27,12 +26,12 @@
 #include "protocol/wire/messages.h"
 #include "session/client/client_marks.h"
 #include "session/client/reply_room.h"
-#include "session/quarantine/quarantine.h"
 #include "session/sender/flow.h"
 #include "session/sender/lanes.h"
 #include "session/sender/outstanding.h"
 #include "session/sender/pipeline_order.h"
 #include "session/sender/reader.h"
+#include "session/sender/refusals.h"
 #include "session/sender/room_line.h"
 #include "session/sender/slot_gate.h"
 
@@ -144,7 +143,7 @@ class Dispatcher {
   }
   // Joint reads and local reads bypass the flows. These two say when they may.
   // While there is a quarantine, every request has to pass the checks of its own slot [crash-once].
-  [[nodiscard]] bool allows_bypass() const { return quarantine_.empty() && misplaced_ == 0; }
+  [[nodiscard]] bool allows_bypass() const { return !refusals_.has_quarantine() && misplaced_ == 0; }
   // A write with an unknown outcome is settled only by a request in the order of its slot [run-once].
   [[nodiscard]] bool may_bypass(Place slot, ClientId client, bool alone) {
     const SlotGate& gate = gates_[slot];
@@ -218,7 +217,7 @@ class Dispatcher {
   // Gives up requests whose deadline has passed, and sends those whose wait is over.
   void tick(Micros now);
   [[nodiscard]] Micros next_tick() const {
-    if (!refused_.empty() || order_.has_changes() || flows_.any_due()) return 0;
+    if (refusals_.has_replies() || order_.has_changes() || flows_.any_due()) return 0;
     return std::min(std::min(std::min(next_retry_, joint_due_), room_line_.next_tick()), pool_.next_deadline());
   }
 
@@ -242,7 +241,6 @@ class Dispatcher {
 
  private:
   friend class JointReads;
-  enum class PoisonCheck : uint8_t { clear, suspected, confirmed };
   // What has happened to a leg as part of a joint read.
   struct Past {
     Micros came_at;
@@ -251,15 +249,6 @@ class Dispatcher {
   };
 
   void submit_apart(Submission leg, const Past& past, Micros now);
-  [[nodiscard]] PoisonCheck check_poison(Outstanding& request, Micros now) const;
-  // Whether it must not be sent again.
-  [[nodiscard]] bool is_refused(Outstanding& request) const {
-    return request.is_forbidden || (!quarantine_.empty() && look_up_crash(request));
-  }
-  [[nodiscard]] bool look_up_crash(Outstanding& request) const;
-  void give_up_refused(SlotGate& gate, const Flow& flow);
-  void schedule_recheck(Micros now);
-  [[nodiscard]] bool refuse_at_once(const Submission& submission);
   Outstanding& keep(const Submission& submission);
   void discard(SlotGate& gate, Outstanding& request);  // the caller then recycles it
 
@@ -282,6 +271,8 @@ class Dispatcher {
   SlotGate& end_deferral(Outstanding& request);
   void advance_flows(Micros now);
   size_t advance(Flow& flow, Micros now);
+  void give_up_refused(SlotGate& gate, const Flow& flow);
+  void schedule_recheck(Micros now);
   size_t send_parked(SlotGate& gate, Flow& flow, Micros now);
   [[nodiscard]] bool is_head_open(const SlotGate& gate, const Flow& flow, Micros now);
   [[nodiscard]] bool is_due(const RetryTimer& retry, Micros now);
@@ -315,11 +306,9 @@ class Dispatcher {
 
   Lanes& lanes_;
   Receiver& receiver_;
-  const Quarantine& quarantine_;
+  Refusals refusals_;
   Random& random_;
   const ClientMarks* marks_ = nullptr;
-  const Judge* judge_ = nullptr;  // nullptr while the cluster has no users
-  uint64_t revoked_at_ = 0;       // as of the last follow_users()
   size_t read_locality_ = 0;
   bool reads_anywhere_ = true;
   ReplyRoom* room_ = nullptr;
@@ -336,11 +325,9 @@ class Dispatcher {
   PipelineOrder order_;
   const std::unique_ptr<JointReads> joint_reads_;
   Micros joint_due_ = kNever;  // when joint_reads_ needs a tick; kNever only while it has no reads
-  std::vector<std::pair<Recipient, std::string>> refused_;  // by submit(), with their errors; tick() answers them
   size_t parked_bytes_ = 0;
   size_t held_bytes_ = 0;
   size_t misplaced_ = 0;
-  size_t forbidden_ = 0;
   uint64_t retries_ = 0;
   uint64_t timeouts_ = 0;
   ReadCounts reads_;

@@ -4,7 +4,6 @@
 
 #include "base/bytes.h"
 #include "protocol/wire/joint_read.h"
-#include "session/users/judge.h"
 
 namespace chainring::session {
 namespace {
@@ -78,7 +77,8 @@ bool JointReads::take_snapshot(const Submission& request, Snapshot snapshot, Mic
     fall_back_snapshots(clients_.at(client));
     return false;
   }
-  if (dispatcher_.revoked_at_ != 0 && dispatcher_.refuse_at_once(request)) return true;
+  Refusals& refusals = dispatcher_.refusals_;
+  if (refusals.may_refuse_new() && refusals.refuse_new(request.to, request.raw())) return true;
   const bool follows_snapshots = has_snapshots(client);
   Read& read = begin_read(request, now);
   read.bytes = request.bytes;
@@ -126,7 +126,7 @@ JointReads::Read& JointReads::begin_read(const Submission& request, Micros now) 
   read.request = {request.place, request.db, request.flags, {}, request.to, request.deadline};
   read.bytes.reserve(kUsualBytes);
   read.came_at = now;
-  if (dispatcher_.judge_ != nullptr) read.users_revision = dispatcher_.judge_->users().list().revision;
+  if (dispatcher_.refusals_.has_users()) read.users_revision = dispatcher_.refusals_.users_revision();
   next_deadline_ = std::min(next_deadline_, request.deadline);
   kept_bytes_ += sizeof(Read);
   ++size_;
@@ -501,7 +501,7 @@ bool JointReads::answer(const Submission& request, const Part& part, std::string
   std::string error;
   if (reply.empty()) {
     const Quarantine::Entry* const crash =
-        dispatcher_.quarantine_.find(RawRequest{request.bytes, part.read->is_snapshot()});
+        dispatcher_.refusals_.crash_of(RawRequest{request.bytes, part.read->is_snapshot()});
     const bool has_crashed = crash != nullptr && part.call->lost_at != kNoMember;
     if (!has_crashed && now < request.deadline) return false;
     ending = has_crashed ? Ending::unknown : Ending::not_run;

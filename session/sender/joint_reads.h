@@ -1,4 +1,4 @@
-// The part of a Dispatcher that sends a read of several slots as one request to each of a few nodes [joint-read].
+// Sends a read of several slots as one request to each of a few nodes [joint-read].
 //
 // A read has one *part* for each slot, and makes one *call* to each node. It is either a split command, whose parts are
 // its legs, or a *snapshot*, which is a transaction that only reads. Reads leave at the next tick(), and those of one
