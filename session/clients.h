@@ -24,6 +24,7 @@ namespace chainring::session {
 
 class Availability;
 class BlockedClients;
+class Handshakes;
 class Judge;
 class LatencyEvents;
 class Limits;
@@ -70,7 +71,7 @@ class Clients {
   // consumed, and the role must answer and keep the connection.
   enum class Outcome { handled, became_peer };
   Outcome on_event(const NetEvent& event, Now now);
-  [[nodiscard]] std::span<const std::string> peer_args() const { return peer_args_; }
+  [[nodiscard]] std::span<const std::string> peer_args() const;
 
   // A crash is now blamed on this request [router-crash-once]. REQUIRES: Backend::look_ahead() has got it, and runs.
   void blame(const ParsedRequest& request) { running_.request = &request; }
@@ -208,7 +209,6 @@ class Clients {
   Now now_;  // of the present turn
   KnownUsers users_;
   const Environment env_;
-  Random& random_;
   const RoleFacts facts_;
   uint16_t port_;
   // Each part uses only those above it.
@@ -219,6 +219,7 @@ class Clients {
   const std::unique_ptr<ReplyRoom> reply_room_;
   std::unique_ptr<ReadAhead> read_ahead_;
   const std::unique_ptr<Logins> logins_;
+  const std::unique_ptr<Handshakes> handshakes_;
   const std::unique_ptr<RefusalLog> refusal_log_;
   const std::unique_ptr<Judge> judge_;
   const std::unique_ptr<Monitors> monitors_;
@@ -237,7 +238,6 @@ class Clients {
   bool is_unusual_ = false;
   TurnLine turn_line_;
   RunningRequest running_;
-  std::vector<std::string> peer_args_;
   Micros end_by_ = kNever;   // of end_by()
   bool winding_up_ = false;  // nothing more is read
   RequestBatch batch_;       // of the client that is being served

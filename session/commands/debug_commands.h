@@ -1,4 +1,5 @@
-// The part of DEBUG that the test suites of clients use, and that harms nobody.
+// DEBUG OBJECT and DEBUG SLEEP, whose replies come later than a Handler could give them. DEBUG offers only what the
+// test suites of clients use, and what harms nobody.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it.
 #pragma once
