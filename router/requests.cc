@@ -1,13 +1,16 @@
 #include "router/requests.h"
 
 #include "protocol/command/backup.h"
+#include "protocol/command/peek.h"
 #include "protocol/command/sentinel.h"
 #include "protocol/usage/usage_replies.h"
+#include "protocol/wire/joint_read.h"
 #include "protocol/wire/lock_messages.h"
 #include "router/operation/fanout.h"
 #include "router/operation/flush.h"
 #include "router/operation/guarded_write.h"
 #include "router/operation/long_split.h"
+#include "router/operation/pipelined_exec.h"
 #include "router/operation/scan.h"
 #include "router/operation/settings_command.h"
 #include "router/operation/snapshot.h"
@@ -16,6 +19,7 @@
 #include "router/peer/every_router.h"
 #include "router/script/scripts_command.h"
 #include "router/transaction/split_commands.h"
+#include "session/client/blocked_clients.h"
 #include "session/client/client.h"
 #include "session/client/connections.h"
 #include "session/pubsub/tracking.h"
@@ -497,6 +501,81 @@ Place Requests::home_for(Place place) const {
   return is_slot(place) ? place : served_slot();
 }
 
+// ---- which requests of a client may be in flight beside its transactions and snapshots [one-line, joint-order]
+
+// A request follows if it can wait in its client's queue, or if it changes only the connection. A script in one slot
+// does not follow, because each of its calls would cross the network. Neither does a request that may block.
+bool Requests::may_follow(const session::Client& client, const session::ParsedRequest& request) {
+  using Id = protocol::CommandId;
+  const protocol::CommandSpec& command = *request.command;
+  const session::Transaction& queued = client.transaction;
+  if (!lines_.has_room(client.id) || client.options.guarded || clients_.tracking().tracks(client.id)) return false;
+  if (command.id == Id::exec) {
+    return is_slot(queued.place().value_or(kLockPlace)) && queued.next_wide().empty() &&
+           (queued.spans() || !queued.runs_scripts());
+  }
+  if (queued.open() || command.id == Id::multi || command.id == Id::select || command.id == Id::ping)
+    return command.id != Id::reset;
+  if (!command.has(protocol::kPlain) && !protocol::runs_script(command)) return false;
+  if (is_long_split(command, request.args.size(), request.bytes.size())) return false;
+  route(command, request.args, placing(), plan_);
+  if (plan_.kind == Plan::Kind::spans) return true;
+  const auto in_slot = [](const Plan::Key& key) { return is_slot(key.place); };
+  if (plan_.kind == Plan::Kind::refused || plan_.keys.empty() || !std::ranges::all_of(plan_.keys, in_slot))
+    return false;
+  return !protocol::runs_script(command) ||
+         spanning_scripts_.way_of(request.args[1], plan_.place) == SpanningScripts::Way::spanning;
+}
+
+// A snapshot may still become a transaction, so only what can be a snapshot too may follow it. A loose one lets
+// requests for other slots pass. It waits for earlier requests for its slots, which costs less than becoming a
+// transaction.
+bool Requests::waits_for_order(const session::Client& client, const session::ParsedRequest& request) {
+  using Id = protocol::CommandId;
+  const protocol::CommandSpec& command = *request.command;
+  session::JointReads& reads = dispatcher_.joint_reads();
+  const bool has_snapshots = reads.has_snapshots(client.id);
+  // Its snapshots have fallen back. If later ones joined them in the line, it would never get back to snapshots.
+  if (client.state.awaits_snapshots && !has_snapshots && client.state.queued) return true;
+  if (has_snapshots) {
+    if (command.id == Id::multi || command.id == Id::exec) return !reads.admits_snapshot(client.id, {}, false);
+    if (request.is_placed && !client.transaction.open()) {
+      if (!is_slot(request.slot) || client.options.guarded) return true;
+      const Place slot = request.slot;
+      return !reads.lets_pass(client.id, slot) &&
+             !(protocol::reads_jointly(command) && reads.admits_snapshot(client.id, {&slot, 1}, true));
+    }
+    if (!protocol::reads_jointly(command) || request.bytes.size() > protocol::kJointReadBytesMax) return true;
+    if (client.transaction.open()) return false;
+    if (command.has(protocol::kOneKey)) return true;
+    if (reads.admits_snapshot(client.id, {}, false)) return false;
+    if (!can_be_split(command)) return true;
+  } else if (table_.placement().is_unsharded() || client.state.queued || client.transaction.open() ||
+             !protocol::reads_jointly(command) || request.bytes.size() > protocol::kJointReadBytesMax ||
+             !must_be_atomic(command, split_commands(), request.args.size(), request.bytes.size())) {
+    return false;
+  }
+  route(command, request.args, placing(), plan_);
+  if (!has_snapshots && plan_.kind != Plan::Kind::split) return false;
+  const std::vector<Place> places = plan_.places();
+  return !std::ranges::all_of(places, is_slot) || !reads.admits_snapshot(client.id, places, true);
+}
+
+// [split-commands]
+bool Requests::try_pipeline(const session::ClientTransaction& transaction, Micros deadline) {
+  const session::ClientId client = transaction.ticket.client;
+  if (!transaction.writes || transaction.names_client || !is_listed(split_commands(), "exec") ||
+      lines_.has_transactions(client) || dispatcher_.joint_reads().has_snapshots(client))
+    return false;
+  std::optional<session::DividedCommands> pieces = PipelinedExec::divide(transaction, placing());
+  if (!pieces) return false;
+  const session::ClientRequest origin{transaction.ticket, nullptr,          {},        {},
+                                      transaction.db,     transaction.resp, now_.mono, transaction.alone};
+  backpressure_.throttle(
+      client, [&] { operations_.begin(operations_.make<PipelinedExec>(origin, deadline, *std::move(pieces))); });
+  return true;
+}
+
 // ---- requests that begin again
 
 // REQUIRES for this and the next: `bytes` are those of a request that was routed before.
@@ -524,6 +603,168 @@ session::ClientRequest Requests::request_again(const Dispatcher::Submission& req
   again.tracks = (request.flags & protocol::kRequestTracks) != 0;
   again.guard = clients_.guard_of(again.ticket.client);  // its lock may have become data
   return again;
+}
+
+// ---- requests that return without having run [one-line, rerouted-in-order]
+
+// The leader of a transaction over several slots finds the keys by its own rules, wherever it is.
+bool Requests::is_transaction_misplaced(Place place, uint16_t flags, const protocol::LazyTransaction& lazy) const {
+  if (!is_slot(place) || flags == spanning_flags(flags)) return false;
+  const Result<protocol::Transaction>& parsed = lazy.parsed();
+  ASSERT(parsed.ok(), "the session queues whole commands");
+  return std::ranges::any_of(parsed->commands, [&](const protocol::QueuedCommand& queued) {
+    const session::CommandPlacement where = placement(*queued.spec, queued.args);
+    return where.spans || (!where.anywhere && where.place != place);
+  });
+}
+
+bool Requests::is_misplaced(Place place, uint16_t flags, std::string_view bytes) {
+  if ((flags & protocol::kRequestTransaction) != 0)
+    return is_transaction_misplaced(place, flags, protocol::LazyTransaction(bytes, 0));
+  if (place == kRingPlace) return false;
+  plan_.keys.clear();
+  route_again(bytes);
+  if (plan_.kind == Plan::Kind::one_place) return !plan_.keys.empty() && plan_.place != place;
+  if (plan_.kind == Plan::Kind::all_slots && (flags & protocol::kOnlySlot) != 0)
+    return !table_.placement().has_one_slot();
+  if (plan_.kind == Plan::Kind::all_slots) return is_slot(place) && table_.placement().is_moving();  // see Flush
+  return plan_.kind == Plan::Kind::split || plan_.kind == Plan::Kind::spans || plan_.kind == Plan::Kind::refused;
+}
+
+// If a request has not come back since the previous change, an earlier one for its key may be in another slot by now.
+// So it comes back even if its own slot is right again, and the requests of its client then run one by one.
+void Requests::find_misplaced() {
+  spanning_scripts_.forget();
+  for (const auto& [id, client] : clients_.connections().by_id()) client->transaction.distrust_place();
+  dispatcher_.find_misplaced([this](const Outstanding& request) {
+    const Activity activity(request);
+    if (request.misplaced && !runs_alone(request.to)) lines_.keep_order_until(request.to.ticket);
+    const bool misplaced = request.misplaced || is_misplaced(request);
+    if (misplaced) backpressure_.hold(request.to.ticket.client, session::HoldReason::placement);
+    return misplaced;
+  });
+}
+
+bool Requests::runs_alone(const Recipient& to) const {
+  if (to.operation == &lock_replies_ || to.operation == &publishing_scripts_) return true;  // they enter no line
+  return lines_.is_in_round(to) || (to.operation != nullptr && static_cast<const Operation*>(to.operation)->wide);
+}
+
+void Requests::returned(const Dispatcher::Submission& request, Dispatcher::Return why) {
+  switch (why) {
+    case Dispatcher::Return::misplaced:
+      return reroute(request);
+    case Dispatcher::Return::spans:
+      return span(request);
+    case Dispatcher::Return::declined:
+      return follow_declined(request);
+  }
+}
+
+// A read of one key was a snapshot only for its order, so it needs no transaction.
+void Requests::follow_declined(const Dispatcher::Submission& request) {
+  const protocol::LazyTransaction lazy(request.bytes, request.db);
+  if ((request.flags & protocol::kRequestSingle) == 0) return submit_in_round(request, lazy, nullptr);
+  const std::string_view bytes = only_command_of(request.bytes);
+  const protocol::CommandSpec& command = parse_again(bytes);
+  if (!command.has(protocol::kOneKey)) return submit_in_round(request, lazy, &command);
+  const uint16_t flags = protocol::request_flags(protocol::resp_of(request.flags), false);
+  lines_.add({Needs::earlier_sent, {request.place, request.db, flags, bytes, request.to, request.deadline}, &command});
+}
+
+// The script's earlier attempt has left nothing behind. It begins again when all before it have been answered.
+void Requests::span(const Dispatcher::Submission& request) {
+  if ((request.flags & protocol::kRequestTransaction) != 0)
+    return span_as(request, protocol::LazyTransaction(request.bytes, request.db));
+  const std::string payload = single_transaction(request.bytes);
+  span_as(request, protocol::LazyTransaction(payload, request.db));
+}
+
+// REQUIRES: `lazy` is the request as a transaction.
+void Requests::span_as(const Dispatcher::Submission& request, const protocol::LazyTransaction& lazy) {
+  if ((request.flags & protocol::kRequestTracks) != 0) clients_.tracking().distrust(request.to.ticket);
+  const bool transaction = (request.flags & protocol::kRequestTransaction) != 0;
+  plan_.keys.clear();
+  if (!transaction) {
+    const protocol::CommandSpec& command = route_again(request.bytes);
+    if (protocol::runs_script(command)) spanning_scripts_.note_run(command, parser_.args()[1], request.place, true);
+  }
+  const std::string whole(eval_texts_.with_texts(lazy, std::nullopt));
+  Dispatcher::Submission again = request;
+  again.place = home_for(request.place);
+  again.flags = lone_spanning_flags(request) | (transaction ? 0 : uint16_t{protocol::kRequestSingle});
+  again.bytes = whole;
+  if (!runs_alone(request.to)) return lines_.add({Needs::earlier_answered, again});
+  if (!lines_.is_in_round(request.to)) static_cast<Operation*>(request.to.operation)->has_spanned = true;
+  dispatcher_.submit(again, now_.mono);
+}
+
+void Requests::reroute(const Dispatcher::Submission& request) {
+  if (runs_alone(request.to)) return send_again(request);
+  if ((request.flags & protocol::kRequestTransaction) != 0 || must_return(request.to))
+    return lines_.add({Needs::earlier_answered, request});
+  const protocol::CommandSpec& command = route_again(request.bytes);
+  const bool is_simple = plan_.kind == Plan::Kind::one_place && !protocol::runs_script(command);
+  is_simple ? send_again(request) : lines_.add({Needs::earlier_answered, request});
+}
+
+// [rerouted-in-order]. The slot of its first key. In its former slot, a request could wait long for those of others.
+std::optional<Place> Requests::new_home_of(const protocol::CommandSpec& command,
+                                           std::span<const std::string_view> args) const {
+  const session::CommandPlacement where = placement(command, args);
+  return !where.anywhere && where.place && is_slot(*where.place) ? where.place : std::nullopt;
+}
+
+std::optional<Place> Requests::new_home_of(const protocol::LazyTransaction& lazy) const {
+  for (const protocol::QueuedCommand& queued : lazy.parsed()->commands) {
+    if (const auto home = new_home_of(*queued.spec, queued.args)) return home;
+  }
+  return std::nullopt;
+}
+
+// A request gets one reply of the form that its sender expects. So one whose keys are apart now becomes a transaction.
+// REQUIRES: it may then run alone.
+void Requests::send_again(Dispatcher::Submission request) {
+  if ((request.flags & protocol::kRequestTransaction) != 0) {
+    const protocol::LazyTransaction lazy(request.bytes, request.db);
+    if (!is_transaction_misplaced(request.place, request.flags, lazy)) return dispatcher_.submit(request, now_.mono);
+    request.place = new_home_of(lazy).value_or(request.place);
+    return span_as(request, lazy);
+  }
+  if (!is_misplaced(request.place, request.flags, request.bytes)) return dispatcher_.submit(request, now_.mono);
+  const protocol::CommandSpec& command = route_again(request.bytes);
+  if (plan_.kind == Plan::Kind::all_slots)
+    return (request.flags & protocol::kOnlySlot) != 0 ? span(request) : fail(request.to);
+  if (protocol::publishes(command)) request.rank = session::Rank::message;  // [messages-in-line] may not apply there
+  // A write to a lock that has become data needs the guard of its connection.
+  if (request.to.operation == nullptr && !is_slot(request.place))
+    return start(request_again(request, command), request.deadline);
+
+  if ((request.flags & protocol::kRequestWaits) != 0) {
+    // [waiters-follow]. This try joins no wait queue. If it finds nothing, the next one is planned by the new rules.
+    if (protocol::is_peek(command, parser_.args())) return answered(request.to, Ending::replied, ":1\r\n");
+    clients_.blocked().try_again(request.to.ticket.client);
+    request.flags &= static_cast<uint16_t>(~protocol::kRequestWaits);
+    request.client = 0;
+  }
+  std::string first_key_only;
+  if (plan_.kind == Plan::Kind::one_place) {
+    request.place = plan_.place;
+    request.key = Dispatcher::Submission::key_of(command, parser_.args());
+    request.bytes = eval_texts_.with_text(request_again(request, command), request.place);
+  } else if (command.id == protocol::CommandId::watch) {
+    // One mark cannot cover these keys. Its EXEC returns null, as after any WATCH under the older rules.
+    if (session::Client* const client = clients_.connections().find(request.to.ticket.client))
+      client->transaction.lose_watch();
+    request.place = placing().place_of(parser_.args()[1]);
+    first_key_only = request_bytes(parser_.args().first(2));
+    request.bytes = first_key_only;
+  } else {
+    request.flags &= static_cast<uint16_t>(~protocol::kRequestAnyMember);
+    request.place = new_home_of(command, parser_.args()).value_or(request.place);
+    return span(request);
+  }
+  dispatcher_.submit(request, now_.mono);
 }
 
 // ---- what the session asks

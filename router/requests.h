@@ -162,7 +162,8 @@ class Requests final : public session::Backend, public Dispatcher::Receiver, pri
   const protocol::CommandSpec& route_again(std::string_view bytes);
   [[nodiscard]] session::ClientRequest request_again(const Dispatcher::Submission& request,
                                                      const protocol::CommandSpec& command) const;
-  // ---- in requests_again.cc
+
+  // ---- requests that return without having run
   [[nodiscard]] bool is_misplaced(Place place, uint16_t flags, std::string_view bytes);
   [[nodiscard]] std::optional<Place> new_home_of(const protocol::CommandSpec& command,
                                                  std::span<const std::string_view> args) const;
