@@ -27,7 +27,7 @@ chainring_unit(hot engine/translation)
 chainring_unit(warm ring)
 chainring_unit(warm_role router/export router/exports.cc router/stream)
 chainring_unit(hottest session session/commands/transactions.cc session/users/judge.cc session/users/revocations.cc)
-chainring_unit(warm_role session/commands session/users session/clients_handshake.cc session/clients_settings.cc
+chainring_unit(warm_role session/commands session/users session/client/handshakes.cc
   session/diagnostics/flush_log.cc session/diagnostics/port_statistics.cc session/pubsub/listener_links.cc
   session/pubsub/tracking.cc session/pubsub/broadcast_sources.cc session/outage
   session/quarantine/quarantine.cc session/settings/setting_overrides.cc)

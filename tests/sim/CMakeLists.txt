@@ -6,7 +6,7 @@ add_executable(judge_histories)
 chainring_compile_together(judge_histories warm SOURCES history/judge_main.cc)
 target_link_libraries(judge_histories PRIVATE histories)
 add_library(sim_world STATIC)
-chainring_compile_together(sim_world hot SOURCES world.cc world_sockets.cc)
+chainring_compile_together(sim_world hot SOURCES world.cc)
 target_link_libraries(sim_world PUBLIC chainring_base)
 add_library(cluster_world STATIC)
 chainring_compile_together(cluster_world warm_role SOURCES
