@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "base/host_port.h"
 #include "base/settings/loopback.h"
 #include "base/text.h"
 #include "base/utf8.h"
@@ -158,9 +159,8 @@ void print_endpoints(const ClusterPlan& plan, const Settings& settings, const Up
     if (!process.unixsocket.empty()) output.progress(concat("Unix socket of ", process.name, ": ", process.unixsocket));
   }
   const std::string& host = plan.routers.host;
-  const std::string in_url = host.find(':') == std::string::npos ? host : concat('[', host, ']');
-  output.progress(concat("dashboard: ", settings.is_tls_only() ? "https://" : "http://", in_url, ':',
-                         plan.shape.port + kHttpPortOffset, '/'));
+  output.progress(concat("dashboard: ", settings.is_tls_only() ? "https://" : "http://",
+                         host_port(host, plan.shape.port + kHttpPortOffset), '/'));
   if (needs && *needs == ClientLogin::nothing && !settings.text(Setting::requirepass).empty()) {
     output.trouble(
         "WARNING: requirepass has no effect, because the user default was changed and has `nopass`. "
