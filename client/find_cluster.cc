@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
-#include <set>
 #include <system_error>
 
 #include "base/settings/loopback.h"
@@ -14,11 +13,9 @@
 #include "client/coordinator_survey.h"
 #include "client/own_services.h"
 #include "io/net/own_addresses.h"
-#include "io/whole_file.h"
 #include "peer/peer_secrets.h"
 #include "protocol/error_kind.h"
 #include "protocol/users/user.h"
-#include "server/config/config_file.h"
 #include "server/config/environment.h"
 #include "server/config/environment_file.h"
 #include "server/config/host_settings.h"
@@ -31,17 +28,8 @@ constexpr uint16_t kDefaultPort = 7379;
 constexpr Millis kFindUpTimeout = 5000;
 constexpr Millis kFindLeaderTimeout = 5000;
 constexpr Millis kTryTimeout = 1000;
-constexpr size_t kFilesMax = 100;  // of one host
 
 bool is_listed(const auto& list, const auto& item) { return std::find(list.begin(), list.end(), item) != list.end(); }
-
-// The settings in a file. What is wrong in it is left out: the process that has the file tells that.
-Settings settings_in(const std::string& file, Role role) {
-  Settings settings(role);
-  std::set<Setting> given;
-  static_cast<void>(server::apply_config_file(file, settings, given));
-  return settings;
-}
 
 struct EnvironmentSecrets {
   std::string password, peer_secret, previous_peer_secret;
@@ -94,10 +82,10 @@ FoundCluster found_with(std::string_view host, int64_t port, const auto& secret,
 }
 
 // The routers and coordinators in the file of `chainring host`. A former unit may still have the secrets in its file.
-std::vector<FoundCluster> listed_hosts(const std::string& folder, const auto& secret) {
-  const std::string path = concat(folder, "/host.toml");
-  const Settings unit = settings_in(concat(folder, "/router.toml"), kRouterRole);
-  server::HostFile file = read_installed_host(folder);
+std::vector<FoundCluster> listed_hosts(const Installation& installed, const auto& secret) {
+  const bool has_router = !installed.units.empty() && installed.units.front().settings.role() == kRouterRole;
+  const Settings unit = has_router ? installed.units.front().settings : Settings(kRouterRole);
+  server::HostFile file = installed.host;
   const Settings& settings = file.settings;
   std::vector<std::string> own = io::own_addresses();
   own.emplace_back(settings.announced_host());
@@ -108,7 +96,7 @@ std::vector<FoundCluster> listed_hosts(const std::string& folder, const auto& se
       found.push_back(found_with(
           host, server::port_under_host(settings, role),
           [&](Setting id) { return secret(file.given.contains(id) ? settings : unit, id); },
-          concat("as ", path, " says")));
+          concat("as ", installed.host_path, " says")));
     }
   }
   return found;
@@ -175,9 +163,9 @@ bool fits(const ClusterOptions& options, const FoundCluster& found) {
          is_listed(found.up->coordinators, *options.port);
 }
 
-// The host for a port that is given alone. A running `up` in the directory comes before the installed services.
-std::string own_host_with(uint16_t port, bool has_up) {
-  std::vector<std::string> hosts = own_service_hosts(services_folder());
+// Chooses one of the own_service_hosts() for a port that is given alone. A running `up` in the directory comes before
+// the installed services.
+std::string own_host_with(std::vector<std::string> hosts, uint16_t port, bool has_up) {
   if (has_up) std::ranges::stable_partition(hosts, [](const std::string& host) { return host == kDefaultHost; });
   if (hosts.size() == 1) return hosts.front();
   const auto listening = std::ranges::find_if(
@@ -185,12 +173,9 @@ std::string own_host_with(uint16_t port, bool has_up) {
   return listening == hosts.end() ? hosts.front() : *listening;
 }
 
-// Whether a process of this machine's `chainring host` has this address, and may therefore get the password.
-bool is_of_own_host(const std::string& host, uint16_t port) {
-  const server::HostFile file = read_installed_host(services_folder());
+bool is_port_of_host(const server::HostFile& file, uint16_t port) {
   const auto has_port = [&](Role role) { return server::port_under_host(file.settings, role) == port; };
-  return !file.hosts.empty() && std::ranges::any_of(std::array{kRouterRole, kNodeRole, kCoordinatorRole}, has_port) &&
-         own_service_hosts(services_folder()).front() == host;
+  return !file.hosts.empty() && std::ranges::any_of(std::array{kRouterRole, kNodeRole, kCoordinatorRole}, has_port);
 }
 
 Result<FoundCluster> find_by_place(const ClusterOptions& options) {
@@ -200,15 +185,18 @@ Result<FoundCluster> find_by_place(const ClusterOptions& options) {
     if (up && options.host) up->endpoint.host = *options.host;  // another name for its machine
     return up;
   }
-  std::vector<FoundCluster> possible = clusters_in(services_folder());
+  const Installation installed = read_installation();
+  std::vector<FoundCluster> possible = clusters_in(installed);
   if (options.host || options.port) {  // then the files may only tell the secrets
     const uint16_t port = options.port.value_or(kDefaultPort);
     const bool means_own_host = !options.host && !options.directory_given;
-    const std::string host = means_own_host ? own_host_with(port, up.ok()) : options.host.value_or(kDefaultHost);
+    const std::vector<std::string> own = means_own_host ? own_service_hosts(installed) : std::vector<std::string>();
+    const std::string host = means_own_host ? own_host_with(own, port, up.ok()) : options.host.value_or(kDefaultHost);
     for (FoundCluster& named : possible) {
       if (named.endpoint.host == host && named.endpoint.port == port) return std::move(named);
     }
-    if (means_own_host && !possible.empty() && is_of_own_host(host, port)) {
+    // A process of this machine's `chainring host` may get the password.
+    if (means_own_host && !possible.empty() && host == own.front() && is_port_of_host(installed.host, port)) {
       possible.front().endpoint.host = host;
       possible.front().endpoint.port = port;
       return std::move(possible.front());
@@ -220,7 +208,7 @@ Result<FoundCluster> find_by_place(const ClusterOptions& options) {
     return unlisted;
   }
   if (up.status().code() != ErrorCode::not_found) return up;  // it runs, so it is the one that is meant
-  if (const std::vector<std::string> own = own_service_hosts(services_folder()); own.front() != kDefaultHost)
+  if (const std::vector<std::string> own = own_service_hosts(installed); own.front() != kDefaultHost)
     std::ranges::stable_partition(possible, [&](const FoundCluster& one) { return one.endpoint.host == own.front(); });
   if (const auto first = std::ranges::find_if(possible, answers); first != possible.end()) return *first;
   const Result<std::vector<FoundCluster>> coordinators = coordinators_in_environment();
@@ -322,7 +310,7 @@ Result<RedisEndpoint> find_login(const LoginOptions& options) {
   const Result<EnvironmentSecrets> environment = read_environment_secrets();
   if (!environment) return environment.status();
   RedisEndpoint login;
-  login.peer_secrets = secrets_of(clusters_in(services_folder()));
+  login.peer_secrets = secrets_of(clusters_in(read_installation()));
   return with_options(std::move(login), options, *environment);
 }
 
@@ -334,39 +322,12 @@ RedisEndpoint parent_login(const Settings& settings) {
   return login;
 }
 
-std::string services_folder() {
-  const std::filesystem::path prefix = std::filesystem::path(io::own_executable()).parent_path().parent_path();
-  const std::filesystem::path own = prefix / "etc" / "chainring";
-  std::error_code ignored;
-  return std::filesystem::is_directory(own, ignored) ? own.string() : "/etc/chainring";
-}
-
-std::string installed_host_file() { return concat(services_folder(), "/host.toml"); }
-
-std::vector<std::pair<Role, std::string>> unit_files_in(const std::string& folder) {
-  std::vector<std::pair<Role, std::string>> files = {{kRouterRole, "router.toml"},
-                                                     {kCoordinatorRole, "coordinator.toml"}};
-  std::error_code failed;
-  for (std::filesystem::directory_iterator entry(folder, failed), end; !failed && entry != end;
-       entry.increment(failed)) {
-    const std::string name = entry->path().filename().string();
-    if (name.starts_with("node-") && name.ends_with(".toml") && files.size() < kFilesMax)
-      files.emplace_back(kNodeRole, name);
-  }
-  std::sort(files.begin() + 2, files.end());
-  for (auto& [role, name] : files) name = concat(folder, '/', name);
-  std::erase_if(files, [&](const auto& file) { return !std::filesystem::exists(file.second, failed); });
-  return files;
-}
-
-std::vector<FoundCluster> clusters_in(const std::string& folder) {
-  const server::FileVariables variables = server::read_environment_file(concat(folder, "/secrets.env"));
+std::vector<FoundCluster> clusters_in(const Installation& installed) {
   const auto secret = [&](const Settings& settings, Setting id) {
-    return first_of(server::setting_in(variables, id), settings.text(id));
+    return first_of(server::setting_in(installed.variables, id), settings.text(id));
   };
-  std::vector<FoundCluster> own = listed_hosts(folder, secret), others;
-  for (const auto& [role, path] : unit_files_in(folder)) {
-    const Settings settings = settings_in(path, role);
+  std::vector<FoundCluster> own = listed_hosts(installed, secret), others;
+  for (const auto& [path, settings] : installed.units) {
     const auto add = [&](std::vector<FoundCluster>& to, std::string_view host, int64_t port) {
       to.push_back(found_with(
           is_wildcard_host(host) || host.empty() ? kDefaultHost : host, port,
@@ -374,7 +335,8 @@ std::vector<FoundCluster> clusters_in(const std::string& folder) {
     };
     const auto port = static_cast<uint16_t>(settings.number(Setting::port));
     const bool is_announced = !settings.text(Setting::announce_host).empty();
-    if (role != kNodeRole) add(own, settings.announced_host(), is_announced ? settings.announced_port(port) : port);
+    if (settings.role() != kNodeRole)
+      add(own, settings.announced_host(), is_announced ? settings.announced_port(port) : port);
     for (const Settings::NamedAddress& at : settings.addresses(Setting::coordinators)) add(others, at.host, at.port);
   }
   own.insert(own.end(), others.begin(), others.end());

@@ -14,6 +14,8 @@
 
 namespace chainring::client {
 
+struct Installation;
+
 // How a command logs in, as the options and the environment say.
 struct LoginOptions {
   std::string user;  // empty: the built-in user if the peer secret can be read, and otherwise the default user
@@ -58,15 +60,8 @@ struct FoundCluster {
 // The login of a parent at the processes that it has started with these settings. The result has no address.
 [[nodiscard]] RedisEndpoint parent_login(const Settings& settings);
 
-// The folder with the configuration of the services of this host, as the installation made it.
-[[nodiscard]] std::string services_folder();
-[[nodiscard]] std::string installed_host_file();  // of `chainring host`, in that folder
-
-// The paths of the files for separate units in such a folder: those of the router, the coordinator and the nodes.
-[[nodiscard]] std::vector<std::pair<Role, std::string>> unit_files_in(const std::string& folder);
-
-// Routers and coordinators that the files in such a folder name, those of this host first, with the secrets as far as
-// the files can be read.
-[[nodiscard]] std::vector<FoundCluster> clusters_in(const std::string& folder);
+// Routers and coordinators that the installed files name, those of this host first, with the secrets as far as the
+// files can be read.
+[[nodiscard]] std::vector<FoundCluster> clusters_in(const Installation& installed);
 
 }  // namespace chainring::client

@@ -10,7 +10,6 @@
 
 #include "base/text.h"
 #include "base/utf8.h"
-#include "client/find_cluster.h"
 #include "client/own_services.h"
 #include "client/redis_client.h"
 #include "client/up_report.h"
@@ -111,8 +110,8 @@ std::optional<int> ask_all_roles(const std::string& host, const Settings& ports,
 }
 
 // The hosts of the installed cluster have its ports, and all others have the default ones.
-int ask_default_ports(const std::vector<std::string>& hosts, bool is_own, std::string_view path) {
-  const server::HostFile installed = client::read_installed_host(client::services_folder());
+int ask_default_ports(const server::HostFile& installed, const std::vector<std::string>& hosts, bool is_own,
+                      std::string_view path) {
   const Settings usual(kRouterRole);
   for (const std::string& host : hosts) {
     const bool is_installed = is_own ? !installed.hosts.empty() : std::ranges::contains(installed.hosts, host);
@@ -139,10 +138,11 @@ int run_health(const HealthCommand& command) {
   std::signal(SIGPIPE, SIG_IGN);
   if (const std::optional<uint16_t> port = command.http_port ? std::nullopt : http_port_of_up())
     return ask_one_port({command.host.value_or("127.0.0.1")}, *port, command.path);
+  const client::Installation installed = client::read_installation();
   const std::vector<std::string> hosts =
-      command.host ? std::vector{*command.host} : client::own_service_hosts(client::services_folder());
+      command.host ? std::vector{*command.host} : client::own_service_hosts(installed);
   if (command.http_port) return ask_one_port(hosts, *command.http_port, command.path);
-  return ask_default_ports(hosts, !command.host, command.path);
+  return ask_default_ports(installed.host, hosts, !command.host, command.path);
 }
 
 // The variable may also be `auto` or `none`.

@@ -167,9 +167,9 @@ class HostListChange {
 }  // namespace
 
 int apply_host_list(const ReshardCommand& command) {
-  const std::string path = command.host_file.empty() ? client::installed_host_file() : command.host_file;
-  const server::HostFile file =
-      command.host_file.empty() ? client::read_installed_host(client::services_folder()) : server::read_host_file(path);
+  const client::Installation installed = client::read_installation();
+  const std::string path = command.host_file.empty() ? installed.host_path : command.host_file;
+  const server::HostFile file = command.host_file.empty() ? installed.host : server::read_host_file(path);
   if (file.hosts.empty()) {
     return console::fail_command("reshard",
                                  concat(file.outcome.ok() ? concat(path, " lists no hosts") : file.outcome.message(),

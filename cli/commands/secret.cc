@@ -7,12 +7,14 @@
 #include <string>
 #include <vector>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "cli/commands/users.h"
 #include "client/control_socket.h"
 #include "client/coordinator_survey.h"
 #include "client/options.h"
+#include "client/own_services.h"
 #include "client/ring_connection.h"
 #include "console/command_error.h"
 #include "console/confirm.h"

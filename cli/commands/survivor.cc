@@ -49,7 +49,7 @@ bool accepts_connection(const std::string& host, uint16_t port) {
 
 Result<Survivor> Survivor::reach(std::string directory) {
   if (const auto usual = server::setting_in_environment(Setting::dir); directory.empty() && usual) directory = *usual;
-  if (directory.empty()) directory = client::read_installed_host(client::services_folder()).settings.text(Setting::dir);
+  if (directory.empty()) directory = client::read_installation().host.settings.text(Setting::dir);
   const Result<client::RedisReply> nodes = ask_survivor(directory, client::kHostNodesRequest);
   if (!nodes) return nodes.status();
   Survivor survivor;

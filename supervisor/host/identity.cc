@@ -6,6 +6,7 @@
 #include "base/settings/process_name.h"
 #include "base/text.h"
 #include "client/control_socket.h"
+#include "client/own_services.h"
 #include "io/directory.h"
 #include "io/whole_file.h"
 #include "server/config/config_file.h"

@@ -3,6 +3,7 @@
 #include <fstream>
 
 #include "base/text.h"
+#include "client/own_services.h"
 #include "tests/support/fixtures.h"
 
 namespace chainring::client {
@@ -18,19 +19,33 @@ std::string places(const std::vector<FoundCluster>& found) {
 
 TEST_CASE("clusters_in: this host's router and coordinator, then the others, with the secrets as they can be read") {
   const TempDirectory directory;
-  CHECK(clusters_in(directory.path()).empty());
+  const auto clusters = [&] { return clusters_in(read_installation(directory.path())); };
+  CHECK(clusters().empty());
   const std::string coordinators = "coordinators = [\"c1=10.0.0.1:7301\", \"c2=10.0.0.2:7301\"]\n";
   std::ofstream(directory.path() + "/node-n1.toml") << "bind = \"10.0.0.1\"\nport = 7401\n" << coordinators;
-  CHECK(places(clusters_in(directory.path())) == "10.0.0.1:7301 10.0.0.2:7301 ");
+  CHECK(places(clusters()) == "10.0.0.1:7301 10.0.0.2:7301 ");
   std::ofstream(directory.path() + "/router.toml") << "bind = \"0.0.0.0\"\nport = 7400\nrequirepass = \"by file\"\n";
   std::ofstream(directory.path() + "/secrets.env") << "#CHAINRING_REQUIREPASS=old\r\nCHAINRING_PEER_SECRET=\"s s\"\r\n";
-  const std::vector<FoundCluster> found = clusters_in(directory.path());
+  const std::vector<FoundCluster> found = clusters();
   CHECK(places(found) == "127.0.0.1:7400 10.0.0.1:7301 10.0.0.2:7301 ");
   CHECK(found[0].endpoint.password == "by file");
   CHECK(found[0].peer_secret == "s s");
   CHECK(found[0].origin == concat("as ", directory.path(), "/router.toml says"));
   std::ofstream(directory.path() + "/secrets.env") << "CHAINRING_REQUIREPASS='by env'\n";
-  CHECK(clusters_in(directory.path())[0].endpoint.password == "by env");
+  CHECK(clusters()[0].endpoint.password == "by env");
+}
+
+TEST_CASE("clusters_in: secrets.env may list the hosts, and a former router's file may have their password") {
+  const TempDirectory directory;
+  const auto clusters = [&] { return clusters_in(read_installation(directory.path())); };
+  std::ofstream(directory.path() + "/host.toml") << "hosts = [\"192.0.2.1\"]\n";
+  std::ofstream(directory.path() + "/secrets.env") << "CHAINRING_HOSTS=192.0.2.9\nCHAINRING_PORT=7400\n";
+  CHECK(places(clusters()) == "192.0.2.9:7400 192.0.2.9:7322 ");
+  std::ofstream(directory.path() + "/node-n1.toml") << "requirepass = \"of a node\"\n";
+  CHECK(clusters()[0].endpoint.password.empty());
+  std::ofstream(directory.path() + "/router.toml") << "requirepass = \"of the router\"\n";
+  CHECK(clusters()[0].endpoint.password == "of the router");
+  CHECK(clusters()[0].origin == concat("as ", directory.path(), "/host.toml says"));
 }
 
 TEST_CASE("find_addresses: each host of a list may have a port of its own") {
