@@ -109,7 +109,6 @@ bool MapFile::saves_slots() const {
 
 // Whether a crash would now hide keys, or bring back a right that was taken away.
 bool MapFile::is_urgent(const StoredMap& stored) const {
-  if (stored.wire_version < kGroupsVersion) return false;
   if (stored.table.version == 0) return saves_slots();
   if (stored.table.ranges.empty() && view_.table.has_ranges()) return true;  // a recovery needs a map with slots
   if (stored.table.rules != view_.table.message().rules) return true;
@@ -287,7 +286,7 @@ void MapFile::write(const StoredMap& map) {
   if (!has_failed_) {
     stored_[cluster_id] = map;
     refused_.reset();
-    if (map.wire_version >= kGroupsVersion) amendment_room_ = file_bytes_;
+    amendment_room_ = file_bytes_;
   } else if (!had_failed) {
     log_.warning(concat("the cluster map could not be written, and this is tried again: ", writer.status().message()));
   }
