@@ -189,8 +189,15 @@ int64_t slots_of_busiest_head(const std::vector<protocol::TableRange>& ranges) {
   return most;
 }
 
-// A head records about 200 slots for each commit, so that other writes find little ahead of them. The head with the
-// most slots thus sets the time. kFlushTransactionMost is for a third of the slots, and the operator may give it more.
+// Whether the operator or a fault has given a reason for one node to head more than a third of the slots.
+bool may_have_busy_head(const Operator* the_operator, const Excuses& excuses, Micros now) {
+  const bool is_asked_for =
+      the_operator != nullptr && (the_operator->has_set_weights() || the_operator->has_lowered_copies());
+  return is_asked_for || excuses.nodes_hit(0, now) > 0;
+}
+
+// A head has about 200 slots' records uncommitted at a time (node::PartRecorder), so the head with the most slots sets
+// the time. kFlushTransactionMost is for a third of the slots. The map only narrows the excuse of may_have_busy_head().
 Micros flush_transaction_most(const Notebook& notebook, Micros time) {
   constexpr int64_t kThird = kSlotCount / 3;
   return kFlushTransactionMost * std::max(kThird, std::prev(notebook.busiest_head_from.upper_bound(time))->second) /
@@ -287,7 +294,8 @@ void Cluster::note_map(const node::Node& node) {
   const bool has_new_chains = std::exchange(notebook_.newest_chains, map.ranges) != map.ranges;
   const bool has_new_rules = std::exchange(notebook_.newest_rules, map.rules) != map.rules;
   if (has_new_chains || has_new_rules) notebook_.placed_anew_at.push_back(world_time_);
-  if (has_new_chains) notebook_.busiest_head_from[world_time_] = slots_of_busiest_head(map.ranges);
+  if (has_new_chains && may_have_busy_head(hosts_.the_operator(), excuses_, world_time_))
+    notebook_.busiest_head_from[world_time_] = slots_of_busiest_head(map.ranges);
   notebook_.era_from[world_time_] = map.move.era;
   notebook_.rules_change = node.table().placement().changing();
   if (map.ranges.empty()) return;

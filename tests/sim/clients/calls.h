@@ -76,8 +76,9 @@ struct Notebook {
   std::vector<protocol::TableRange> newest_chains;
   std::vector<std::string> newest_rules;
   std::vector<Micros> placed_anew_at;
-  std::map<Micros, int64_t> busiest_head_from = {{0, 0}};  // the most slots that one node heads, from each time on
-  std::map<Micros, uint64_t> era_from = {{0, 0}};          // the KeyMove::era of the newest map, from each time on
+  // The most slots that one node heads, from each time on. It is 0 until the operator or a fault may have raised that.
+  std::map<Micros, int64_t> busiest_head_from = {{0, 0}};
+  std::map<Micros, uint64_t> era_from = {{0, 0}};  // the KeyMove::era of the newest map, from each time on
   // When a client was told that the reply to its write was too long to be kept [run-once], by Operation::place.
   std::map<uint64_t, Micros> forgotten_at;
   // Of transactions over several slots (spanning_client.h).

@@ -114,6 +114,7 @@ void Operator::ask() {
   has_allowed_spreading_ |=
       wants_two_copies || words[1] == "ADD" || std::ranges::any_of(words, protocol::concerns_home);
   has_lowered_copies_ |= wants_two_copies || words[1] == "REMOVE";
+  has_set_weights_ |= words[1] == "WEIGHT";
   const std::vector<std::string_view> views(words.begin(), words.end());
   if (std::string* out = transport_.output(conn_)) protocol::append_request(*out, views);
   waits_ = true;

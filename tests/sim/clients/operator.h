@@ -64,6 +64,7 @@ class Operator final : public Process {
     return has_allowed_spreading_;
   }  // by a switch, or [growth-spreads]
   [[nodiscard]] bool has_lowered_copies() const { return has_lowered_copies_; }  // or has removed a node
+  [[nodiscard]] bool has_set_weights() const { return has_set_weights_; }
 
  private:
   void dial(Now now);
@@ -87,6 +88,7 @@ class Operator final : public Process {
   bool has_pattern_ = false;      // as far as the replies have told
   bool has_allowed_spreading_ = false;
   bool has_lowered_copies_ = false;
+  bool has_set_weights_ = false;
   Duties* duties_ = nullptr;
   bool on_duty_ = false;                 // whether the open request is a duty
   uint64_t Granted::* asked_ = nullptr;  // the counter to increase when the open request is granted
