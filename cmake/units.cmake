@@ -19,7 +19,7 @@ chainring_unit(cold protocol/command/command_docs.cc protocol/command/command_ma
   protocol/usage/rule_choice.cc protocol/usage/spread_patterns.cc protocol/usage/usage_replies.cc
   protocol/wire/load_messages.cc protocol/wire/messages.cc
   protocol/wire/problems.cc protocol/wire/recovery_messages.cc protocol/wire/router_messages.cc
-  protocol/wire/stop_messages.cc)
+  protocol/wire/stop_messages.cc protocol/wire/questions.cc)
 chainring_unit(hottest engine)
 chainring_unit(hot engine/string engine/generic engine/hash engine/list engine/rdb engine/set)
 chainring_unit(hot engine/script engine/snapshot engine/stream engine/zset engine/keyspace/snapshots.cc)

@@ -9,6 +9,7 @@
 #include "coordinator/requests/sync_promise.h"
 #include "engine/script/names_publish.h"
 #include "protocol/command/version_gate.h"
+#include "protocol/wire/questions.h"
 #include "session/users/user_changes.h"
 
 namespace chainring::coordinator {
@@ -41,19 +42,27 @@ Result<SharedEntry> refuse_new_values(Result<SharedEntry> entry, const State& st
   return entry;
 }
 
-// A router sends RING EXPORT 0 SCRIPTS for a backup [backup-has-config]. With a name as in Scripts::Known, it asks
-// whether that script or function may publish [publishers-wait].
-std::string exported_scripts(const LeaderRequest& request, const ScriptSpace& space) {
-  const std::string name(request.command().args[3]);
-  if (const protocol::Scripts::Known script = space.find(name); script.loaded)
-    return engine::names_publish(script.contents) ? ":1\r\n" : ":0\r\n";
-  if (name != "SCRIPTS") return protocol::error_reply(protocol::errors::kSyntax);
+std::string all_scripts_reply(const ScriptSpace& space, protocol::RespVersion resp) {
   const protocol::KeptScripts kept = space.kept();
   std::string body;
-  protocol::ReplyWriter writer(body, request.resp);
+  protocol::ReplyWriter writer(body, resp);
   writer.array(kept.scripts.size());
   for (const std::string& text : kept.scripts) writer.bulk(text);
   return body;
+}
+
+std::string may_publish_reply(const ScriptSpace& space, std::string_view name) {
+  const protocol::Scripts::Known script = space.find(std::string(name));
+  if (!script.loaded) return protocol::error_reply("ERR no such script or function is loaded");
+  return engine::names_publish(script.contents) ? ":1\r\n" : ":0\r\n";
+}
+
+std::string reply_to_question(const LeaderRequest& request, const ScriptSpace& space) {
+  const std::span<const std::string_view> args = request.command().args;
+  const std::optional<protocol::Question> question = protocol::decode_question(args);
+  if (question == protocol::Question::all_scripts) return all_scripts_reply(space, request.resp);
+  if (question == protocol::Question::may_publish) return may_publish_reply(space, protocol::script_in_question(args));
+  return protocol::error_reply(protocol::errors::kSyntax);
 }
 
 // A client may have to load the script with which it releases its lock.
@@ -139,7 +148,7 @@ void SharedRequests::run(LeaderRequest request) {
   if (request.spec->id == protocol::CommandId::ring_expiry)
     return propose(plan_hold(request.command().args, locks_.time(), group_.clock().at(env_.now)));
   if (request.spec->id == protocol::CommandId::ring_export)
-    return replies_.done(request.origin, exported_scripts(request, state_.scripts()));
+    return replies_.done(request.origin, reply_to_question(request, state_.scripts()));
   if (request.spec->id == protocol::CommandId::ring_tokens) {
     if (request.command().args.size() > 2) return propose(plan_raise(request.command().args));
     const uint64_t bound = ((state_.locks().token_generation() + 1) << kTokenGenerationShift) - 1;

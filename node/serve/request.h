@@ -16,6 +16,7 @@
 #include "node/execution/execution.h"
 #include "protocol/resp.h"
 #include "protocol/wire/messages.h"
+#include "protocol/wire/questions.h"
 #include "protocol/wire/transaction_messages.h"
 #include "session/client/holds.h"
 #include "session/quarantine/request_digest.h"
@@ -51,8 +52,12 @@ struct Request : Execution {
   }
 };
 
+// RING EXPORT, or any protocol::Question.
 [[nodiscard]] inline bool is_export(const Request& request) {
   return request.command != nullptr && request.command->id == protocol::CommandId::ring_export;
+}
+[[nodiscard]] inline bool asks(const Request& request, protocol::Question question) {
+  return is_export(request) && protocol::decode_question(request.args) == question;
 }
 
 // A copy of a request that owns what its views show.

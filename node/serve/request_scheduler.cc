@@ -216,13 +216,13 @@ std::optional<uint64_t> RequestScheduler::line_up(const Request& request) {
   const auto note_visit = [&] {
     visited_until_ = std::max(visited_until_, view_.now.mono + view_.request_timeout() / (is_export(request) ? 1 : 8));
   };
-  if (is_export(request) && equals_ignoring_case(request.args[3], "settled")) {
+  if (asks(request, protocol::Question::visit)) {
     note_visit();
     const bool waits = has_writes_under_way(request.slot);
     store_.committer.answer(request, 0, waits ? "-TRYAGAIN writes are still in flight\r\n" : "+OK\r\n");
     return request.source->after_try(request, true);
   }
-  if (is_export(request) && equals_ignoring_case(request.args[3], "purged")) {
+  if (asks(request, protocol::Question::purged)) {
     const bool purged = store_.is_purged(request.slot, request.now);
     store_.committer.answer(request, store_.chains().rests_on(request.slot, {}),
                             purged ? "+OK\r\n" : "-TRYAGAIN expired keys are still being removed\r\n");
@@ -337,9 +337,10 @@ std::string_view RequestScheduler::busy_error(Slot slot, Micros came_at) const {
 // not older than this read, which therefore waits once only. But a new table may bring slots with older locks.
 std::optional<Wait> RequestScheduler::read_slots(const Request& request, const Wait* over) {
   std::vector<protocol::SlotRange> slots = store_.chains().headed(request.slots);
-  if (is_export(request)) {  // it asks which slots are settled [still-export]
-    // With this word, only a head that knows of the state may say so, because no pause keeps them settled.
-    if (equals_ignoring_case(request.args[3], "standby") && !store_.memory.is_standby()) slots.clear();
+  const bool of_standby = asks(request, protocol::Question::settled_in_standby);
+  if (of_standby || asks(request, protocol::Question::settled)) {
+    // In a standby no pause keeps the slots settled. Only the head's knowledge of that state does.
+    if (of_standby && !store_.memory.is_standby()) slots.clear();
     std::vector<protocol::SlotRange> settled;
     for (const auto& [first, last] : store_.busy.others_among(std::move(slots))) {
       for (Slot slot = first; slot <= last; ++slot) {

@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "protocol/command/backup.h"
+#include "protocol/wire/questions.h"
 #include "router/export/renewal.h"
 
 namespace chainring::router {
@@ -124,11 +125,8 @@ class KeepHold final : public HoldOperation {
     }
     missing_ = slots.size();
     deadline_ = now + patience();
-    for (const Slot slot : slots) {
-      const std::string number = concat(slot);
-      const std::string_view args[] = {"RING", "EXPORT", number, "PURGED"};
-      submit_leg(slot, slot, Leg::read, request_bytes(args), now);
-    }
+    for (const Slot slot : slots)
+      submit_leg(slot, slot, Leg::read, protocol::encode_question(protocol::Question::purged, slot), now);
   }
 
   void slot_answered(Slot slot, std::string_view reply, Micros now) {

@@ -6,6 +6,7 @@
 #include "base/hex_id.h"
 #include "base/quantity.h"
 #include "protocol/error_kind.h"
+#include "protocol/wire/questions.h"
 #include "protocol/wire/runs.h"
 #include "router/export/router_spools.h"
 #include "session/client/connections.h"
@@ -136,7 +137,7 @@ void Export::begin_attempt() {
 // Each head names those of its slots in which no write is under way. The pause keeps them so [still-export].
 void Export::settle_slots() {
   if (services_.links.transport().version().current() < kGrowthVersion) return attempt_->walk().settle_each_slot();
-  const std::string question = ExportRead{ExportRead::Kind::settle, 0}.request();
+  const std::string question = protocol::encode_question(protocol::Question::settled);
   while (!attempt_->unsettled().empty()) {
     if (now_ >= deadline_) {
       fail(concat("slot ", attempt_->unsettled().first(), " is not served, or its writes do not end; see RING STATUS"));
@@ -297,7 +298,7 @@ void Export::keep_up() {
   // A head holds moves back for request-timeout-ms after each such question [move-waits-for-visits].
   if (now_ >= visit_at_) {
     visit_at_ = now_ + request_timeout() / 4;
-    submit_leg(kVisitLeg, 0, Leg::read, ExportRead{ExportRead::Kind::settle, 0}.request(), now_);
+    submit_leg(kVisitLeg, 0, Leg::read, protocol::encode_question(protocol::Question::visit), now_);
   }
   if (cut() == nullptr) return;
   if (const std::string ops = cut()->take_deadline_ops(); !ops.empty()) check(sink_->append_deadlines(ops));

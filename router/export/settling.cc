@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "protocol/standby.h"
+#include "protocol/wire/questions.h"
 
 namespace chainring::router {
 namespace {
@@ -29,10 +30,9 @@ void Settling::time_passed(Micros now) {
   ask_at_ = now + kAskHeadsAgainAfter;
   SlotsOfLanes slots_of;
   unsettled_.add_by_head(services_.links, slots_of);
-  constexpr std::string_view kQuestion[] = {"RING", "EXPORT", "0", "STANDBY"};
+  const std::string question = protocol::encode_question(protocol::Question::settled_in_standby);
   for (auto& [lane, slots] : slots_of) {
-    if (!std::ranges::contains(calls(), lane, &SlotsCall::lane))
-      send_own_call(*lane, 0, std::move(slots), request_bytes(kQuestion));
+    if (!std::ranges::contains(calls(), lane, &SlotsCall::lane)) send_own_call(*lane, 0, std::move(slots), question);
   }
 }
 

@@ -7,6 +7,7 @@
 #include "engine/table/hash_table.h"
 #include "protocol/resp.h"
 #include "protocol/split_replies.h"
+#include "protocol/wire/questions.h"
 
 namespace chainring::router {
 namespace {
@@ -31,11 +32,11 @@ std::string ExportRead::request() const {
     case ExportRead::Kind::functions:
       return request_of({"FUNCTION", "DUMP"});
     case ExportRead::Kind::scripts:
-      return request_of({"RING", "EXPORT", "0", "SCRIPTS"});
+      return protocol::encode_question(protocol::Question::all_scripts);
     case ExportRead::Kind::tokens:
       return request_of({"RING", "TOKENS"});
     case ExportRead::Kind::settle:
-      return request_of({"RING", "EXPORT", concat(place), "SETTLED"});
+      return protocol::encode_question(protocol::Question::visit, place);
     case ExportRead::Kind::count_locks:
       return request_of({"DBSIZE"});
     case ExportRead::Kind::list_locks:

@@ -111,7 +111,7 @@ void route_to_channel(const CommandSpec& command, Args args, const Placing& plac
   send_to(place, plan);
 }
 
-// RING EXPORT names its slot.
+// RING EXPORT names its slot, and so does a protocol::Question that is routed again under new placement rules.
 void route_to_slot(std::string_view number, Plan& plan) {
   const std::optional<uint64_t> slot = parse_uint(number);
   if (!slot || *slot >= kSlotCount) return refuse("ERR Invalid or out of range slot", plan);

@@ -2,6 +2,7 @@
 
 #include "engine/script/names_publish.h"
 #include "protocol/slot.h"
+#include "protocol/wire/questions.h"
 
 namespace chainring::router {
 
@@ -21,10 +22,9 @@ bool PublishingScripts::may_publish(const session::ClientRequest& request, Micro
   } else if (questions_.size() < kQuestionsMax) {
     script = {true, deadline, ++last_leg_};
     questions_[script.leg] = key;
-    const std::string name = concat(is_function ? 'f' : 's', to_lower(named));
-    const std::string_view args[] = {"RING", "EXPORT", "0", name};
+    const std::string question = protocol::encode_may_publish(concat(is_function ? 'f' : 's', to_lower(named)));
     const uint16_t flags = protocol::request_flags(protocol::RespVersion::resp2, false);
-    dispatcher_.submit({kRingPlace, 0, flags, request_bytes(args), {{}, this, script.leg}, deadline, true}, now);
+    dispatcher_.submit({kRingPlace, 0, flags, question, {{}, this, script.leg}, deadline, true}, now);
   }
   return script.may_publish;
 }

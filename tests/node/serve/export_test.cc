@@ -23,7 +23,7 @@ struct ExportedSlot {
     return said.empty() ? "" : said.back();
   }
   bool is_among_settled() {
-    scene.ask_slots(router, {"RING", "EXPORT", "0", "SETTLED"});
+    scene.ask_slots(router, {"RING", "EXPORT", "0", "SETTLED-SLOTS"});
     const std::vector<protocol::SlotRange> settled = scene.slots_answers(router).at(0).slots;
     CHECK(protocol::contains(settled, slot + 1));
     return protocol::contains(settled, slot);
