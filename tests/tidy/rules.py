@@ -182,12 +182,19 @@ def width(tree):
 
 
 def length(tree):
-    """A file has one job, so it is not very long."""
+    """Advice: a very long file may have state that could be a class of its own."""
     for path in code_files(tree):
         lines = len(tree.files[path].splitlines())
         limit = TEST_LINES_MAX if top_folder(path) == "tests" else FILE_LINES_MAX
         if lines > limit:
-            yield path, 0, f"has {lines} lines, more than {limit}"
+            yield path, 0, f"has {lines} lines, more than {limit}; look for state that can move out"
+
+
+def split_class(tree):
+    """No source is only a further part of a class. A header may begin like that, because it declares its own class."""
+    for path in tree.select(".cc"):
+        if tree.files[path].startswith("// The part of"):
+            yield path, 1, "has a part of a class; move that part's state into a class of its own, or join the files"
 
 
 def test_folder(tree):
@@ -337,6 +344,7 @@ RULES = {
     "world": world,
     "width": width,
     "length": length,
+    "split-class": split_class,
     "readme": readme,
     "pragma": pragma,
     "own-header-first": own_header_first,
@@ -353,3 +361,4 @@ RULES = {
     "readme-names": prose.readme_names,
     "named-rules": prose.named_rules,
 }
+ADVICE = {"length"}  # the rules whose findings are printed, but fail nothing

@@ -161,6 +161,14 @@ class Shape(unittest.TestCase):
         self.assertEqual(found("length", files), ["ring/long.cc", "tests/long.cc"])
         self.assertEqual(found("width", files), ["ring/wide.h"])
 
+    def test_split_class_finds_a_source_that_begins_as_a_part(self):
+        files = {
+            "node/node_reads.cc": "// The part of Node that reads.\n",
+            "node/reads.h": "// The part of a node that reads.\n",
+            "node/sort.cc": '#include "node/sort.h"\n// The part of the elements that LIMIT leaves.\n',
+        }
+        self.assertEqual(found("split-class", files), ["node/node_reads.cc"])
+
     def test_readme_finds_a_folder_without_one(self):
         files = {"ring/a.cc": "", "base/b.cc": "", "base/README.md": "# base\n", "node/README.md": "\n", "dev": ""}
         self.assertEqual(found("readme", files), ["node", "ring"])
@@ -250,7 +258,7 @@ class Exceptions(unittest.TestCase):
         self.assertIn("needs no exception", lines[0])
 
     def test_may_only_shrink(self):
-        too_many = "".join(f"length ring/{i}.h because\n" for i in range(tidy.EXCEPTIONS_MAX + 1))
+        too_many = "".join(f"width ring/{i}.h because\n" for i in range(tidy.EXCEPTIONS_MAX + 1))
         self.assertRaises(ValueError, tidy.parse_exceptions, too_many)
 
     def test_name_a_rule_and_a_reason(self):
@@ -283,14 +291,21 @@ class Headers(unittest.TestCase):
 
 
 class ExitStatus(unittest.TestCase):
-    def test_is_1_for_a_broken_rule(self):
+    def lint_long_header(self, *rules):
         with tempfile.TemporaryDirectory() as root:
             with open(os.path.join(root, "long.h"), "w", encoding="utf-8") as file:
                 file.write("\n" * 601)
-            for rule, status in (("length", 1), ("pragma", 1), ("width", 0)):
-                run = subprocess.run([sys.executable, "-B", tidy.__file__, "--root", root, rule], capture_output=True,
-                                     check=False)
-                self.assertEqual(run.returncode, status, rule)
+            return subprocess.run([sys.executable, "-B", tidy.__file__, "--root", root, *rules], capture_output=True,
+                                  text=True, check=False)
+
+    def test_is_1_for_a_broken_rule(self):
+        self.assertEqual(self.lint_long_header("pragma", "length").returncode, 1)
+        self.assertEqual(self.lint_long_header("width").returncode, 0)
+
+    def test_is_0_for_advice(self):
+        run = self.lint_long_header("length")
+        self.assertEqual(run.returncode, 0)
+        self.assertIn("advice: long.h: has 601 lines", run.stdout)
 
 
 class TestFolder(unittest.TestCase):

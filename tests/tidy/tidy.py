@@ -1,5 +1,7 @@
 """Lints the tree: tidy.py --root FOLDER RULE... (all rules when none is named). Exits 1 when a rule is broken.
 
+The findings of the rules in ADVICE are only printed.
+
 exceptions.txt lists files that break a rule knowingly, one "rule path why" a line. An entry that is no longer needed
 fails, and so does one more than EXCEPTIONS_MAX: the list can only shrink.
 """
@@ -8,7 +10,7 @@ import argparse
 import os
 import sys
 
-from rules import RULES
+from rules import ADVICE, RULES
 from source import Tree
 
 EXCEPTIONS_MAX = 0
@@ -72,9 +74,10 @@ def main():
     failed = False
     for rule in arguments.rules or RULES:
         lines = check(tree, rule, exceptions)
+        is_advice = rule in ADVICE
         for line in lines:
-            print(f"{line} [{rule}]")
-        failed = failed or bool(lines)
+            print(f"{'advice: ' if is_advice else ''}{line} [{rule}]")
+        failed = failed or (bool(lines) and not is_advice)
     return 1 if failed else 0
 
 
