@@ -2,7 +2,8 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 set(TIDY_RULES
   layering decisions cycles world width length split-class readme pragma own-header-first heavy leftovers unbuilt
-  own-paths skipped complaints subfolder-cycles test-folder links named-files readme-names named-rules)
+  own-paths skipped complaints quoted-lines status-names subfolder-cycles test-folder links named-files readme-names
+  named-rules)
 foreach(rule ${TIDY_RULES})
   add_test(NAME "tidy: ${rule}"
     COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --root ${PROJECT_SOURCE_DIR} ${rule})

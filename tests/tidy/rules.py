@@ -7,6 +7,7 @@ import posixpath
 import re
 
 import prose
+import reference
 from source import (
     code_only,
     condition_at,
@@ -302,41 +303,6 @@ def skipped(tree):
                 yield path, line_of(text, match.start()), f"hides a test: {match.group(0)}"
 
 
-COMPLAINT = re.compile(r"\blog_?(?:\.|->)(?:(?:stranger_)?warning|error)\(")
-TEXT_SHORTEST = 12  # shorter pieces of a line say nothing by themselves
-
-
-def texts_of_call(text, start):
-    """The string literals of the call whose arguments begin at `start`; those side by side are one."""
-    texts, depth, position, together = [], 1, start, False
-    while depth > 0 and position < len(text):
-        literal = re.match(r'"((?:\\.|[^"\\\n])*)"', text[position:])
-        if literal:
-            piece = re.sub(r"\\(.)", r"\1", literal.group(1))
-            texts[-1:] = [texts[-1] + piece] if together else texts[-1:] + [piece]
-            position += literal.end()
-            together = True
-            continue
-        depth += {"(": 1, ")": -1}.get(text[position], 0)
-        together = together and text[position].isspace()
-        position += 1
-    return texts
-
-
-def complaints(tree):
-    """What is logged as a warning or an error is explained to operators."""
-    explained = " ".join(tree.files.get("docs/log.md", "").split())
-    for path in tree.cpp():
-        if top_folder(path) == "tests":
-            continue
-        text = tree.files[path]
-        for call in COMPLAINT.finditer(text):
-            for piece in texts_of_call(text, call.end()):
-                words = " ".join(piece.split()).strip(":;,( ")
-                if len(words) >= TEXT_SHORTEST and words not in explained:
-                    yield path, line_of(text, call.start()), f"is not in docs/log.md: {words}"
-
-
 RULES = {
     "layering": layering,
     "decisions": decisions,
@@ -353,7 +319,9 @@ RULES = {
     "unbuilt": unbuilt,
     "own-paths": own_paths,
     "skipped": skipped,
-    "complaints": complaints,
+    "complaints": reference.complaints,
+    "quoted-lines": reference.quoted_lines,
+    "status-names": reference.status_names,
     "subfolder-cycles": subfolder_cycles,
     "test-folder": test_folder,
     "links": prose.links,

@@ -388,5 +388,47 @@ class Complaints(unittest.TestCase):
         self.assertEqual(found("complaints", files), [])
 
 
+class QuotedLines(unittest.TestCase):
+    CODE = 'log_.warning(concat("the disk of ", name, " is nearly "\n "full, so free some space"));\n'
+    PAGE = "| line | cause |\n| --- | --- |\n| `the disk of ... is nearly full, so free some space` | `not a line` |\n"
+
+    def test_lets_a_line_of_several_literals_be(self):
+        self.assertEqual(found("quoted-lines", {"node/a.cc": self.CODE, "docs/log.md": self.PAGE}), [])
+
+    def test_finds_a_line_that_only_comments_and_tests_have(self):
+        files = {"node/a.cc": "/* " + self.CODE + " */", "tests/a.cc": self.CODE, "docs/log.md": self.PAGE}
+        self.assertEqual(found("quoted-lines", files), ["docs/log.md"])
+
+    def test_finds_a_line_that_ends_otherwise(self):
+        page = self.PAGE.replace("free some space", "add a disk")
+        self.assertEqual(found("quoted-lines", {"node/a.cc": self.CODE, "docs/log.md": page}), ["docs/log.md"])
+
+    def test_finds_the_second_line_of_a_row(self):
+        page = self.PAGE + "| `the disk of ...`, `` run `chainring help` at once `` | |\n"
+        self.assertEqual(found("quoted-lines", {"node/a.cc": self.CODE, "docs/log.md": page}), ["docs/log.md"])
+
+
+class StatusNames(unittest.TestCase):
+    REPORTS, STATES, PAGE = "coordinator/report/reports.h", "coordinator/report/states.h", "docs/status.md"
+    FILES = {
+        REPORTS: "NodeState state;\nBOOST_DESCRIBE_STRUCT(Report::Node, (),\n  (state, short_of))\n",
+        STATES: "ENUM_CLASS(NodeState, uint8_t, unknown, up)\nENUM_CLASS(Unreported, uint8_t, unknown, idle)\n",
+        PAGE: "| `heading` | meaning |\n| --- | --- |\n| `state`, `short` | It is `up`. |\n",
+    }
+
+    def changed(self, path, old, new):
+        return found("status-names", self.FILES | {path: self.FILES[path].replace(old, new)})
+
+    def test_lets_a_page_be_that_agrees(self):
+        self.assertEqual(found("status-names", self.FILES), [])
+
+    def test_finds_a_new_key_and_a_new_state(self):
+        self.assertEqual(self.changed(self.REPORTS, "short_of", "short_of, port"), [self.REPORTS])
+        self.assertEqual(self.changed(self.STATES, "up", "up, down"), [self.STATES])
+
+    def test_finds_a_row_of_a_key_that_is_gone(self):
+        self.assertEqual(self.changed(self.REPORTS, ", short_of", ""), [self.PAGE])
+
+
 if __name__ == "__main__":
     unittest.main()
