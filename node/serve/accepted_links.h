@@ -55,9 +55,8 @@ class AcceptedLinks {
   [[nodiscard]] bool any_waiting() const { return !waiting_.empty(); }
 
   void tick();
-  [[nodiscard]] bool needs_ticks() const {
-    return has_blocked_ || reply_frames_.has_pieces() || (relays_.any() && relays_.next_tick() != kNever);
-  }  // in every turn
+  // Whether it needs one in every turn. Relayed bytes only put a deadline off, so they need none.
+  [[nodiscard]] bool needs_ticks() const { return has_blocked_ || reply_frames_.has_pieces(); }
   [[nodiscard]] Micros next_tick() const;
 
   // Tells routers when this has changed.
