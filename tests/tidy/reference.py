@@ -71,7 +71,7 @@ def is_made_of(text, phrases):
     """A line is put together from literals and values, so a single word may be in no phrase. Two in a row may not."""
     words = tuple(WORD.findall(text))
     covered = {start + offset for start in range(len(words)) for size in (2, 3)
-               if words[start : start + size] in phrases for offset in range(size)}
+               if words[start:start + size] in phrases for offset in range(size)}
     return len(words) < 3 or all(index in covered or index + 1 in covered for index in range(len(words) - 1))
 
 
