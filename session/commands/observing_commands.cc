@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "protocol/command/categories.h"
 #include "session/commands/commands.h"
 
 namespace chainring::session {
@@ -192,18 +193,17 @@ void histogram(CommandContext& call) {
   call.clients.statistics().add_up();
   const Counters& counters = call.clients.statistics().counters();
   std::vector<const protocol::CommandSpec*> shown;
-  const auto add = [&](std::string_view name) {
-    // The table is sorted, so a command's subcommands are among the rows that begin with its name.
-    const std::span<const protocol::CommandSpec> table = protocol::command_table();
-    auto row = std::ranges::lower_bound(table, name, {}, &protocol::CommandSpec::name);
-    for (; row != table.end() && row->name.starts_with(name); ++row) {
-      const bool is_named = call.args.size() == 2 || row->name == name || row->name[name.size()] == '|';
-      if (is_named && counters.durations_of(row->id) != nullptr && !std::ranges::contains(shown, &*row))
-        shown.push_back(&*row);
-    }
+  const auto add = [&](const protocol::CommandSpec& command) {
+    if (counters.durations_of(command.id) != nullptr && !std::ranges::contains(shown, &command))
+      shown.push_back(&command);
   };
-  for (const std::string_view name : call.args.subspan(2)) add(to_lower(name));
-  if (call.args.size() == 2) add("");
+  for (const std::string_view name : call.args.subspan(2)) {
+    const protocol::CommandSpec* const command = protocol::find_command(name);
+    if (command == nullptr) continue;
+    add(*command);
+    std::ranges::for_each(protocol::subcommands(*command), add);
+  }
+  if (call.args.size() == 2) std::ranges::for_each(protocol::command_table(), add);
   call.reply.map(shown.size());
   for (const protocol::CommandSpec* const command : shown) {
     call.reply.bulk(command->name);

@@ -63,6 +63,9 @@ TEST_CASE("LATENCY HISTOGRAM: how many calls took less than each power of two") 
   }
   CHECK(rig.ask(client, "LATENCY HISTOGRAM get nosuch")
             .ends_with("$5\r\ncalls\r\n:3\r\n$14\r\nhistogram_usec\r\n*4\r\n:4\r\n:1\r\n:128\r\n:3\r\n"));
+  for (const std::string_view names : {"LATENCY", "latency|histogram", "latency Latency|Histogram"})
+    CHECK(rig.ask(client, concat("LATENCY HISTOGRAM ", names)).starts_with("*2\r\n$17\r\nlatency|histogram\r\n"));
+  CHECK(rig.ask(client, "LATENCY HISTOGRAM ge latency|nosuch") == "*0\r\n");
 }
 
 TEST_CASE("ACL: without a list of users, default has the password requirepass") {
