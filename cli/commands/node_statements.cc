@@ -81,8 +81,6 @@ void NodeStatements::note_clusters(std::string_view bytes) {
   const auto statement = protocol::decode_statement(bytes);
   if (!statement) return;
   for (const uint64_t id : statement->with_keys) with_keys_.insert(hex(id));
-  if (statement->wire_version < kGroupsVersion && statement->table.version != 0)
-    with_keys_.insert(hex(statement->table.cluster_id));
 }
 
 Result<std::string> NodeStatements::only_cluster(const std::set<std::string>& ids) const {

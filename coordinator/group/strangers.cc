@@ -44,11 +44,9 @@ std::optional<protocol::TableStatement> Strangers::on_event(const NetEvent& even
   if (statement || is_broken || event.kind == NetEvent::Kind::closed) close(stranger);
   if (!statement) return std::nullopt;
   stranger.has_stated = true;
-  if (statement->wire_version >= kGroupsVersion) {
-    std::vector<uint64_t> ids = statement->with_keys;
-    stranger.node.may_have_keys = std::erase(ids, stranger.node.cluster_id) != 0;
-    if (ids.size() <= protocol::ClusterFiles::kClustersMax) stranger.node.on_disk = std::move(ids);
-  }
+  std::vector<uint64_t> ids = statement->with_keys;
+  stranger.node.may_have_keys = std::erase(ids, stranger.node.cluster_id) != 0;
+  if (ids.size() <= protocol::ClusterFiles::kClustersMax) stranger.node.on_disk = std::move(ids);
   for (const protocol::TableMember& member : statement->table.members) {
     if (member.incarnation != incarnation) continue;
     stranger.node.address = {member.host, member.port};

@@ -11,7 +11,7 @@ std::string encode_statement(const TableStatement& statement) {
 std::optional<TableStatement> decode_statement(std::string_view bytes) {
   uint32_t version = 0;
   ByteReader{bytes}(version);
-  if (version < kFirstClusterVersion || version > UINT16_MAX) return std::nullopt;
+  if (version < kGroupsVersion || version > UINT16_MAX) return std::nullopt;
   return decode<TableStatement>(bytes, static_cast<WireVersion>(version));
 }
 

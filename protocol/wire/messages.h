@@ -190,14 +190,14 @@ struct TableStatement {
   std::vector<uint64_t> with_keys = {};  // all clusters of which a recovery would find keys at this node
   UserList users = {};  // the list that it still has. It comes last, because SLOWLOG shows how an argument begins.
   void fields(auto& a) {
-    a(wire_version, name, incarnation, lease_us, lease_left_us, table, token_generation, is_from_disk);
-    if (a.version() >= kGroupsVersion) a(runs_in, with_keys);
+    a(wire_version, name, incarnation, lease_us, lease_left_us, table, token_generation, is_from_disk, runs_in,
+      with_keys);
     a(signed_at, proofs, newest_users, workers, settings, scripts, users);
   }
 };
 
 // A statement also travels outside frames, as the reply to RING TABLE. It then has the form of its own `wire_version`.
-// No handshake precedes that reply, so it may come from a release that this program no longer talks to.
+// No handshake precedes that reply, so it may come from any release. Only those from kGroupsVersion on are decoded.
 [[nodiscard]] std::string encode_statement(const TableStatement& statement);
 [[nodiscard]] std::optional<TableStatement> decode_statement(std::string_view bytes);
 
