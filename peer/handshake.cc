@@ -104,10 +104,7 @@ std::string target_text(PeerRole role, std::string_view id) {
 }
 
 std::string as_request(std::span<const std::string> words) {
-  const std::vector<std::string_view> views(words.begin(), words.end());
-  std::string request;
-  protocol::append_request(request, views);
-  return request;
+  return protocol::request_bytes(std::vector<std::string_view>(words.begin(), words.end()));
 }
 
 // The acceptor's proof covers what it says of itself, too.

@@ -320,4 +320,10 @@ void append_request(std::string& out, std::span<const std::string_view> args) {
   out.append(gathered.data(), size());
 }
 
+std::string request_bytes(std::span<const std::string_view> args) {
+  std::string bytes;
+  append_request(bytes, args);
+  return bytes;
+}
+
 }  // namespace chainring::protocol

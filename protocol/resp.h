@@ -6,6 +6,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <optional>
 #include <span>
 #include <string>
@@ -171,5 +172,9 @@ struct ReplyValue {
 
 // Appends a request as an array of bulk strings.
 void append_request(std::string& out, std::span<const std::string_view> args);
+[[nodiscard]] std::string request_bytes(std::span<const std::string_view> args);
+[[nodiscard]] inline std::string request_bytes(std::initializer_list<std::string_view> args) {
+  return request_bytes(std::span(args));
+}
 
 }  // namespace chainring::protocol

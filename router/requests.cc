@@ -3,6 +3,7 @@
 #include "protocol/command/backup.h"
 #include "protocol/command/peek.h"
 #include "protocol/command/sentinel.h"
+#include "protocol/resp.h"
 #include "protocol/usage/usage_replies.h"
 #include "protocol/wire/joint_read.h"
 #include "protocol/wire/lock_messages.h"
@@ -757,7 +758,7 @@ void Requests::send_again(Dispatcher::Submission request) {
     if (session::Client* const client = clients_.connections().find(request.to.ticket.client))
       client->transaction.lose_watch();
     request.place = placing().place_of(parser_.args()[1]);
-    first_key_only = request_bytes(parser_.args().first(2));
+    first_key_only = protocol::request_bytes(parser_.args().first(2));
     request.bytes = first_key_only;
   } else {
     request.flags &= static_cast<uint16_t>(~protocol::kRequestAnyMember);

@@ -134,9 +134,7 @@ std::vector<std::string_view> args_for_some_keys(const BlockingCall& call, Args 
 }
 
 std::string for_some_keys(const BlockingCall& call, Args args, size_t from, size_t count) {
-  std::string bytes;
-  append_request(bytes, args_for_some_keys(call, args, from, count, concat(count)));
-  return bytes;
+  return request_bytes(args_for_some_keys(call, args, from, count, concat(count)));
 }
 
 }  // namespace chainring::protocol

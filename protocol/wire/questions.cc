@@ -23,11 +23,7 @@ constexpr QuestionWord kQuestionWords[] = {{Question::all_scripts, "SCRIPTS"},
 constexpr size_t kQuestionWordAt = 3;
 
 std::string question_with_word(Slot slot, std::string_view word) {
-  const std::string number = concat(slot);
-  const std::string_view args[] = {"RING", "EXPORT", number, word};
-  std::string bytes;
-  append_request(bytes, args);
-  return bytes;
+  return request_bytes({"RING", "EXPORT", concat(slot), word});
 }
 
 }  // namespace

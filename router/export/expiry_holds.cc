@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "protocol/command/backup.h"
+#include "protocol/resp.h"
 #include "protocol/wire/questions.h"
 #include "router/export/renewal.h"
 
@@ -34,7 +35,7 @@ class HoldOperation : public Operation {
     const std::string_view args[] = {"RING", "EXPIRY", verb, name, length};
     renewal_.sent(now);
     deadline_ = now + patience();
-    submit_leg(kHoldLeg, kRingPlace, Leg::write, request_bytes(args), now);
+    submit_leg(kHoldLeg, kRingPlace, Leg::write, protocol::request_bytes(args), now);
   }
 
   const session::ClientId client_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "protocol/resp.h"
 #include "protocol/standby.h"
 #include "protocol/wire/questions.h"
 
@@ -20,7 +21,7 @@ void Settling::time_passed(Micros now) {
   if (unsettled_.empty()) {
     ask_at_ = kNever;
     constexpr std::string_view kChangesNothing[] = {"RING", "TOKENS", "ABOVE", "0"};
-    return submit_leg(0, kRingPlace, Leg::write, request_bytes(kChangesNothing), now);
+    return submit_leg(0, kRingPlace, Leg::write, protocol::request_bytes(kChangesNothing), now);
   }
   if (now >= deadline_) {
     return answer_error(

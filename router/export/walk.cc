@@ -19,32 +19,26 @@ constexpr size_t kTakenBytesMax = size_t{256} << 10;
 // As a script, so that value and deadline are of the same owner.
 constexpr std::string_view kReadLock = "return {redis.call('pexpiretime', KEYS[1]), redis.call('dump', KEYS[1])}";
 
-std::string request_of(std::initializer_list<std::string_view> args) {
-  std::string bytes;
-  protocol::append_request(bytes, args);
-  return bytes;
-}
-
 }  // namespace
 
 std::string ExportRead::request() const {
   switch (kind) {
     case ExportRead::Kind::functions:
-      return request_of({"FUNCTION", "DUMP"});
+      return protocol::request_bytes({"FUNCTION", "DUMP"});
     case ExportRead::Kind::scripts:
       return protocol::encode_question(protocol::Question::all_scripts);
     case ExportRead::Kind::tokens:
-      return request_of({"RING", "TOKENS"});
+      return protocol::request_bytes({"RING", "TOKENS"});
     case ExportRead::Kind::settle:
       return protocol::encode_question(protocol::Question::visit, place);
     case ExportRead::Kind::count_locks:
-      return request_of({"DBSIZE"});
+      return protocol::request_bytes({"DBSIZE"});
     case ExportRead::Kind::list_locks:
-      return request_of({"SCAN", text, "COUNT", "256"});
+      return protocol::request_bytes({"SCAN", text, "COUNT", "256"});
     case ExportRead::Kind::lock:
       break;
   }
-  return request_of({"EVAL_RO", kReadLock, "1", text});
+  return protocol::request_bytes({"EVAL_RO", kReadLock, "1", text});
 }
 
 void ExportWalk::set_origin(const engine::BackupOrigin& origin) {

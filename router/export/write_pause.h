@@ -8,6 +8,7 @@
 #pragma once
 
 #include "base/text.h"
+#include "protocol/resp.h"
 #include "router/export/renewal.h"
 #include "router/operation/operation.h"
 #include "session/settings/pause.h"
@@ -26,7 +27,7 @@ class WritePause {
     if (stage_ == Stage::released) stage_ = Stage::confirming;
     const std::string length = concat(stage_ == Stage::confirming ? 0 : renewal_.length());
     const std::string_view args[] = {"CLIENT", "PAUSE", length, "WRITE"};
-    return request_bytes(args);
+    return protocol::request_bytes(args);
   }
   // The request was answered by OK. REQUIRES: check() is ok.
   void granted() {

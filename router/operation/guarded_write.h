@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "protocol/command/lock_call.h"
+#include "protocol/resp.h"
 #include "router/operation/lone_request.h"
 
 namespace chainring::router {
@@ -20,7 +21,7 @@ class GuardedWrite final : public LoneRequest {
     ++head.commands;
     for (protocol::DatabaseChange& change : head.databases) ++change.from;
     const std::string_view args[] = {"LOCK", "GUARD", guard.name, guard.owner};
-    return encode(head).append(request_bytes(args)).append(commands);
+    return encode(head).append(protocol::request_bytes(args)).append(commands);
   }
 
  private:

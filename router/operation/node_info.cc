@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "protocol/resp.h"
 #include "session/diagnostics/port_statistics.h"
 
 namespace chainring::router {
@@ -44,7 +45,7 @@ void NodeInfo::start(Micros now) {
       const auto tag = static_cast<uint32_t>(asked_.size());
       asked_.push_back({section.name, node == nullptr ? std::string() : node->host, lane->member()});
       // A node reports on itself, so the call names no slots, which the node would have to visit.
-      send_call(*lane, tag, {}, passed_on_.empty() ? request_bytes(section.request) : passed_on_);
+      send_call(*lane, tag, {}, passed_on_.empty() ? protocol::request_bytes(section.request) : passed_on_);
       ++missing_;
     }
   }

@@ -7,6 +7,7 @@
 
 #include <functional>
 
+#include "protocol/resp.h"
 #include "router/operation/merge.h"
 #include "router/operation/operation.h"
 
@@ -24,7 +25,9 @@ class NodeInfo final : public Operation {
       : Operation(services, request, deadline), sections_(std::move(sections)), render_(std::move(render)) {}
   // Passes the request itself on to the nodes.
   NodeInfo(Services& services, const session::ClientRequest& request, Micros deadline, Render render)
-      : Operation(services, request, deadline), passed_on_(request_bytes(request.args)), render_(std::move(render)) {}
+      : Operation(services, request, deadline),
+        passed_on_(protocol::request_bytes(request.args)),
+        render_(std::move(render)) {}
 
   void start(Micros now) override;
 

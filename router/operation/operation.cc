@@ -247,10 +247,4 @@ Micros Operations::next_tick() const {
   return next;
 }
 
-std::string request_bytes(std::span<const std::string_view> args) {
-  std::string bytes;
-  protocol::append_request(bytes, args);
-  return bytes;
-}
-
 }  // namespace chainring::router

@@ -270,7 +270,4 @@ class Operations {
   size_t cluster_wide_ = 0;  // of wide_ and shared_, those that reach the whole cluster
 };
 
-// `args` as the bytes of a request.
-[[nodiscard]] std::string request_bytes(std::span<const std::string_view> args);
-
 }  // namespace chainring::router

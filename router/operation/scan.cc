@@ -120,7 +120,7 @@ std::string Scan::command() const {
       args[scan_->count_at] = left;
     }
   }
-  return request_bytes(args);
+  return protocol::request_bytes(args);
 }
 
 std::optional<Scan::Found> Scan::parse_found(std::string_view reply) {

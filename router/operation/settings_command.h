@@ -4,6 +4,7 @@
 // Thread-safety: none.
 #pragma once
 
+#include "protocol/resp.h"
 #include "router/operation/operation.h"
 
 namespace chainring::router {
@@ -20,7 +21,7 @@ class SettingsCommand final : public Operation {
 
   void start(Micros now) override {
     if (split_.told.empty()) return answer(run(split_.own));
-    submit_leg(0, kRingPlace, Leg::write, request_bytes(views(split_.told)), now);
+    submit_leg(0, kRingPlace, Leg::write, protocol::request_bytes(views(split_.told)), now);
   }
 
  private:

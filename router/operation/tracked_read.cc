@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "protocol/resp.h"
 #include "protocol/wire/transaction.h"
 #include "session/pubsub/tracking.h"
 
@@ -29,7 +30,7 @@ std::vector<TrackedRead::Interest> interests_of(const protocol::LazyTransaction&
     }
   }
   std::vector<TrackedRead::Interest> interests;
-  for (const auto& [place, args] : requests) interests.push_back({place, request_bytes(args)});
+  for (const auto& [place, args] : requests) interests.push_back({place, protocol::request_bytes(args)});
   return interests;
 }
 

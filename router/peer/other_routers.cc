@@ -42,7 +42,7 @@ uint64_t OtherRouters::ask(std::span<const std::string_view> args, Caller& calle
   Lane* const node = any_node();
   if (node == nullptr) return 0;
   calls_.emplace(++last_call_, &caller);
-  send(node, Kind::call, 0, last_call_, request_bytes(args));
+  send(node, Kind::call, 0, last_call_, protocol::request_bytes(args));
   return last_call_;
 }
 

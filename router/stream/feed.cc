@@ -15,8 +15,6 @@ namespace {
 constexpr Micros kFeedCheckEvery = 100 * kMicrosPerMilli;
 constexpr Micros kFeedPingAfter = 2 * kMicrosPerSecond;
 
-std::string command_of(std::initializer_list<std::string_view> args) { return request_bytes(args); }
-
 }  // namespace
 
 Feed::Feed(Services& services, const session::ClientRequest& request, Micros deadline,
@@ -120,8 +118,9 @@ void Feed::ask_leader(Micros now) {
   asked_version_ = leader_.shared().version();
   asked_in_ = std::max(services_.links.cut(), segment_.next);
   open_questions_ = (lacks_functions ? 1U : 0U) + (lacks_tokens ? 1U : 0U);
-  if (lacks_functions) submit_leg(kFunctions, kRingPlace, Leg::read, command_of({"FUNCTION", "DUMP"}), now);
-  if (lacks_tokens) submit_leg(kTokens, kRingPlace, Leg::read, command_of({"RING", "TOKENS"}), now);
+  if (lacks_functions)
+    submit_leg(kFunctions, kRingPlace, Leg::read, protocol::request_bytes({"FUNCTION", "DUMP"}), now);
+  if (lacks_tokens) submit_leg(kTokens, kRingPlace, Leg::read, protocol::request_bytes({"RING", "TOKENS"}), now);
 }
 
 void Feed::leg_ended(uint32_t leg, Ending /*ending*/, std::string_view reply, Micros now) {
@@ -151,12 +150,12 @@ Status Feed::read(Micros now) {
   std::string commands;
   const Result<SegmentReader::Progress> progress = reader_->work(now, patience(), commands);
   if (!progress.ok()) return progress.status();
-  if (!commands.empty() && !std::exchange(is_within_multi_, true)) put(command_of({"MULTI"}));
+  if (!commands.empty() && !std::exchange(is_within_multi_, true)) put(protocol::request_bytes({"MULTI"}));
   put(commands);
   if (*progress == waits) return {};
   wake_at_ = now;
   if (*progress == goes_on) return {};
-  if (std::exchange(is_within_multi_, false)) put(command_of({*progress == done ? "EXEC" : "DISCARD"}));
+  if (std::exchange(is_within_multi_, false)) put(protocol::request_bytes({*progress == done ? "EXEC" : "DISCARD"}));
   if (*progress == done) cut_ = segment_.next;
   if (*progress == done) end_segment(now);
   if (*progress == interrupted) follower_->offsets.mark(cut_);
@@ -182,7 +181,7 @@ void Feed::put(std::string_view commands) {
 }
 
 void Feed::put_between_segments(std::initializer_list<std::string_view> args, Micros now) {
-  put(command_of(args));
+  put(protocol::request_bytes(args));
   follower_->offsets.mark(cut_);
   put_at_ = now;
 }

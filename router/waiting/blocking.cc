@@ -138,7 +138,7 @@ void Blocking::add_part(Place place, std::string bytes) {
 void Blocking::plan_move(const session::ClientRequest& request, const Plan& plan) {
   parts_.push_back(
       {plan.place, spanning_flags(flags(true) | protocol::kRequestSingle), single_transaction(request.bytes)});
-  add_part(plan.keys.front().place, request_bytes(std::array<std::string_view, 3>{"LINDEX", request.args[1], "0"}));
+  add_part(plan.keys.front().place, protocol::request_bytes({"LINDEX", request.args[1], "0"}));
   parts_.back().flags = flags(false) | (parts_.back().flags & protocol::kRequestWaits);
   parts_.back().looks = true;
 }
@@ -187,10 +187,10 @@ std::string Blocking::probe_request(const Part& part) const {
   std::vector<std::string_view> args(parser.args().begin(), parser.args().end());
   if (call_.takes == Takes::first) {
     args[protocol::timeout_position(command_, args.size())] = protocol::kPeekTimeout;
-    return request_bytes(args);
+    return protocol::request_bytes(args);
   }
   if (args.size() != call_.first_key + 2 || args.back() != ">") return {};
-  return request_bytes(
+  return protocol::request_bytes(
       std::array<std::string_view, 6>{"XPENDING", args[call_.first_key], args[call_.group], "-", "+", "1"});
 }
 
@@ -296,7 +296,7 @@ std::string Blocking::give_back(std::string_view reply) const {
   } else {
     request.push_back(taken.items[1].text);
   }
-  return request_bytes(request);
+  return protocol::request_bytes(request);
 }
 
 }  // namespace chainring::router

@@ -1,6 +1,7 @@
 #include "router/waiting/lock_replies.h"
 
 #include "protocol/placement_rules.h"
+#include "protocol/resp.h"
 #include "protocol/slot.h"
 #include "protocol/wire/lock_messages.h"
 
@@ -20,7 +21,7 @@ std::optional<LockReplies::Reply> LockReplies::answered(const Recipient& to, std
       dispatcher_.submit({table_.placement().has_home() ? protocol::kHomeSlot : protocol::slot_of(channel),
                           0,
                           flags,
-                          request_bytes(args),
+                          protocol::request_bytes(args),
                           {to.ticket, this, leg},
                           deadline,
                           true,

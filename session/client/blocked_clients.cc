@@ -110,8 +110,7 @@ void BlockedClients::send_try(Client& client, Blocked& blocked) {
   } else if (looks_up) {
     std::ranges::fill(std::span(args).last(blocked.call.keys), "+");  // the last entry of each stream [ask-at-once]
   }
-  std::string bytes;
-  protocol::append_request(bytes, args);
+  const std::string bytes = protocol::request_bytes(args);
   client.arrivals.restart(client.awaited->position, env_.now.mono);  // durations are those of tries
   ClientRequest request = connections_.request_of(client, client.awaited->position, command, args, bytes);
   request.blocks = !looks_up_one;

@@ -39,8 +39,7 @@ void Tracking::start(Client& client, Mode mode) {
   if (!mode.elsewhere) return begin(client, position, std::move(mode));
   const std::string id = concat(mode.redirect);
   const std::array<std::string_view, 4> args = {"CLIENT", "LIST", "ID", id};
-  std::string bytes;
-  protocol::append_request(bytes, args);
+  const std::string bytes = protocol::request_bytes(args);
   starting_[client.id] = std::move(mode);
   connections_.wait_for_reply(client, {position, Awaited::For::redirect});
   auto request = connections_.request_of(client, position, protocol::command(CommandId::client_list), args, bytes);

@@ -170,8 +170,8 @@ struct LongDel {
   }
   // Runs single iterations until the first leg has left.
   void begin() {
-    rig.transport.receive(client,
-                          request_bytes(std::vector<std::string_view>(words.begin(), words.end())) + "GET k\r\n");
+    rig.transport.receive(
+        client, protocol::request_bytes(std::vector<std::string_view>(words.begin(), words.end())) + "GET k\r\n");
     for (int turns = 0; rig.router->outstanding() == 0; ++turns) {
       REQUIRE(turns < 100);
       rig.router->turn({rig.now(), 0}, rig.transport.take_events());

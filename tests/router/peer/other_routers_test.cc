@@ -3,6 +3,7 @@
 #include <vector>
 
 #include "base/text.h"
+#include "protocol/resp.h"
 #include "router/peer/every_router.h"
 #include "tests/router/rig.h"
 
@@ -127,7 +128,7 @@ TEST_CASE("Router: it does not execute a quarantined command for another router"
   Routers rig;
   const std::vector<std::string_view> args = {"CLIENT", "LIST"};
   rig.report_crash(1, {7, "router r3", "client|list", session::digest_of(args).hash, protocol::kQuarantineMs});
-  rig.say(1, {.kind = Kind::call, .from = kOtherRouter, .call = 5}, request_bytes(args));
+  rig.say(1, {.kind = Kind::call, .from = kOtherRouter, .call = 5}, protocol::request_bytes(args));
   CHECK(rig.said(1).at(0).tail.starts_with("-QUARANTINED"));
 }
 
@@ -150,7 +151,7 @@ TEST_CASE("Router: many calls of other routers are answered over several turns",
 TEST_CASE("Router: it executes what concerns its clients for others, and nothing else") {
   Routers rig;
   const auto ask = [&](const std::vector<std::string_view>& args) {
-    rig.say(1, {.kind = Kind::call, .from = kOtherRouter, .call = 5}, request_bytes(args));
+    rig.say(1, {.kind = Kind::call, .from = kOtherRouter, .call = 5}, protocol::request_bytes(args));
     const auto answers = rig.said(1);
     REQUIRE(answers.size() == 1);
     CHECK(answers[0].message.kind == Kind::answer);
