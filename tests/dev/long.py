@@ -25,7 +25,7 @@ SIMULATIONS = (("raft", 5000), ("cluster", 200), ("cluster --calm", 100), ("clus
                ("cluster --restart", 60), ("cluster --users", 40), ("cluster --rolling", 10), ("cluster --power", 10),
                ("cluster --sick", 48), ("cluster --zones", 20), ("cluster --upgrade", 20), ("cluster --greedy", 16),
                ("cluster --cut-off", 40), ("cluster --always", 40), ("cluster --power --always", 10),
-               ("cluster --follower", 60), ("cluster --follower --failure", 20))
+               ("cluster --follower", 60), ("cluster --follower --failure", 20), ("cluster --restore", 20))
 WITH_PAIRS = tuple((f"{options} --router-inside", seeds // 2) for options, seeds in SIMULATIONS if options != "raft")
 UNSHARDED = tuple((f"{options} {way}", max(4, seeds // 4)) for options, seeds in SIMULATIONS if options != "raft"
                   for way in ("--unsharded", "--unsharded --router-inside", "--switches"))
