@@ -23,8 +23,9 @@ def page(key):
 class CacheWithQueues(Supervisor):
     """The cached pages have a TTL, so they are evicted, and the waiting jobs are not."""
 
-    def __init__(self, program):
+    def __init__(self, program, sharding):
         super().__init__(node_options=("--maxmemory", MAXMEMORY, "--maxmemory-policy", "volatile-lru"), routers=2)
+        self.options["c"] += ["--sharding", sharding]
         self.times = list(PATIENT)
         self.programs = dict.fromkeys(self.ports, program)
         self.pages_written = 0

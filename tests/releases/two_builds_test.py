@@ -197,8 +197,14 @@ class TwoBuilds(unittest.TestCase):
         self.assert_none_has_failed()
 
     def test_the_previous_release_rolls_to_this_one_and_back(self):
+        self.roll_from_previous_release(sharding="yes")
+
+    def test_the_previous_release_rolls_to_this_one_and_back_without_sharding(self):
+        self.roll_from_previous_release(sharding="no")
+
+    def roll_from_previous_release(self, sharding):
         self.old, self.new = PREVIOUS, OLD
-        cluster = self.begin(PREVIOUS)
+        cluster = self.begin(PREVIOUS, sharding=sharding)
         self.load.add_contenders()
         version, rules = cluster.status()["wire_version"], cluster.ask([("RING", "RULES", "LIST")])
         ruled = ("unacked_index", "dramatiq:default")
@@ -215,6 +221,7 @@ class TwoBuilds(unittest.TestCase):
         self.assertEqual(cluster.status()["wire_version"], version + 1)
         self.roll(cluster.ports, "none")
         self.assertEqual(cluster.ask([("RING", "RULES", "LIST")]), rules)
+        self.assertEqual(cluster.status()["sharding"], sharding == "yes")
         self.assertEqual(cluster.ask([("GET", key) for key in ruled]), [b"kept", b"kept"])
         self.assertEqual([name for name in cluster.ports if "malformed" in cluster.log(name)], [])
         self.assert_none_has_failed()
@@ -259,8 +266,14 @@ class TwoBuilds(unittest.TestCase):
         self.assertEqual(restart.returncode, 0)
 
     def test_job_queues_in_a_full_cache_roll_from_the_previous_release_and_back(self):
+        self.roll_job_queues(sharding="yes")
+
+    def test_job_queues_in_a_full_cache_roll_from_the_previous_release_and_back_without_sharding(self):
+        self.roll_job_queues(sharding="no")
+
+    def roll_job_queues(self, sharding):
         self.old, self.new = PREVIOUS, OLD
-        cluster = self.cluster = self.enterContext(CacheWithQueues(PREVIOUS))
+        cluster = self.cluster = self.enterContext(CacheWithQueues(PREVIOUS, sharding))
         cluster.settle()
         for new_at, state in ((cluster.ports, "ready"), ((), "none")):
             cluster.fill()
