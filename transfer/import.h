@@ -4,6 +4,11 @@
 // While RDB files are imported, the key kImportProgressKey says which files these are, and how many of their keys are
 // acknowledged. The next run on the same files goes on there. As that key is in the cluster, FLUSHALL also forgets the
 // progress.
+//
+// **[import-newest-copy]** The directories of stopped nodes have no coordinator to say which copy counts, so each slot
+// comes from its newest copy. Slot files are compared by their epochs, and logs by the time of keys up to which they
+// have the slot. The logs of a crash are read up to a common cut [one-cut]. A damaged copy is skipped only if no slot
+// then comes from a copy that is known to be older.
 #pragma once
 
 #include <optional>

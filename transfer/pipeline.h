@@ -1,6 +1,8 @@
 // Sends requests without waiting for each reply. At most kRequestsMax of them, and kBytesMax with one request more, are
 // unanswered; add() blocks beyond that.
 //
+// **[import-rights]** `chainring import` sends ordinary commands, and stops at the first NOPERM.
+//
 // Thread-safety: none. Lifetime: that of the client, which takes other commands only after drain().
 #pragma once
 

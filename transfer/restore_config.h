@@ -1,4 +1,8 @@
-// Gives the cluster the rules, settings and scripts of a backup [import-restores-config].
+// Gives the cluster the rules, settings and scripts of a backup.
+//
+// **[import-restores-config]** The import applies the backup's lock patterns and placement rules before the first key,
+// or it fails without writing a key. Only `--keep-config` lets it go on without them. It sets only cluster-wide
+// settings, and never changes what is at home. It prints each change, and each setting that it does not apply.
 //
 // Thread-safety: none; the call blocks.
 #pragma once

@@ -1,6 +1,13 @@
 // What a backup says about its cluster, beside the keys and functions [backup-has-config]. Each item is one AUX field
 // of plain text before the first key. Later releases read these fields, so none may change its meaning.
 //
+//   chainring-point-in-time   "yes" or "no". A backup without this field has none of the others.
+//   chainring-lock-prefix     One prefix.
+//   chainring-lock-pattern    One pattern.
+//   chainring-placement-rule  One rule. The fields have the order of the rules.
+//   chainring-setting         The name, a space, and the value.
+//   chainring-script          The text of one script.
+//
 // Thread-safety: plain values.
 #pragma once
 

@@ -1,6 +1,10 @@
 // Decides whether a new backup may replace an old one [backup-kept]. Each backup begins with an AUX field that says
 // where it comes from. The two files alone decide, so the rule holds after any restart and on any machine.
 //
+// That field, `chainring-origin`, holds the cluster's id, the version of the cluster map, and the version of the last
+// loss. A new backup replaces a file only if both come from the same cluster, and the old one began after the last
+// loss.
+//
 // Thread-safety: no shared state. keep_old_backup() blocks on the disk.
 #pragma once
 

@@ -1,4 +1,10 @@
-// The numbers and names of the RDB format. Thread-safety: constants.
+// The numbers and names of the RDB format.
+//
+// **[reads-newer-rdb]** The import reads a newer RDB version like the newest known one of its dialect, and warns of it.
+// It refuses an unknown type or opcode, and so does RESTORE. This relies on Redis and Valkey giving each new encoding a
+// new number. A node refuses slot files of a newer version.
+//
+// Thread-safety: constants.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,10 @@
 // The backups that routers take from this node (docs/design/backups.md). It answers their requests, and limits the
 // memory of their snapshots [backup-yields]. An attempt ends with the link on which it was armed.
 //
+// A snapshot may hold the memory that is free below maxmemory, and as much as the node's uncommitted writes may take
+// [auto-fits]. Without a maxmemory, it may add a quarter to the data. Beyond that limit, the node drops the snapshot.
+// It also does so rather than copy more than 64 MiB for one op, such as the trim of a long list [short-turns].
+//
 // Thread-safety: none; one owner. The arguments of the constructor outlive it. Limits: kAttemptsMax at once.
 #pragma once
 

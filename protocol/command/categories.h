@@ -1,5 +1,9 @@
 // The ACL categories of commands, such as @read and @dangerous.
 //
+// **[admin-apart]** The RING commands and LOCK BREAK are in @admin and @dangerous. The RING commands are neither in
+// @read nor in @write, because `+@write` must not let an application remove nodes. ACL REPLACE also needs the rights to
+// ACL SETUSER and ACL DELUSER.
+//
 // Thread-safety: pure functions over constant data.
 #pragma once
 

@@ -2,6 +2,9 @@
 // checks that these fit together, and reads them into two spools. One has whole keys, and the other has the long keys,
 // which come in parts and from one node at a time.
 //
+// A usual reply has 256 KiB. The router then lets that head rest for as long as the reply took. The busier its clients
+// keep the head, the longer it rests, up to ten times as long. A head that holds many old values is read without rests.
+//
 // Thread-safety: none. The services are not owned and outlive it. Memory: that of the spools, and one reply of each
 // head.
 #pragma once

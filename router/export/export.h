@@ -6,6 +6,9 @@
 // A round begins when the sink has taken the last one, which bounds memory. Rounds are small, with a rest behind each,
 // so that other requests wait behind little. Where replies are short, rounds have many reads.
 //
+// **[export-rights]** An export is judged as the SYNC, SAVE or BGSAVE that starts it. A still export stops everybody's
+// writes, so it also needs the right to CLIENT PAUSE. A SYNC ends when its user loses one of these rights.
+//
 // Thread-safety: none. The ExportsState is not owned and outlives it.
 #pragma once
 

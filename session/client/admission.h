@@ -1,5 +1,9 @@
 // The reasons for which a client or a request is refused, whatever the rights of its user are.
 //
+// **[safe-defaults]** A fresh cluster lets everybody on its machine do everything, and nobody else. With
+// `protected-mode yes`, clients that do not come by loopback are refused while `default` is `nopass`. Peers and the
+// built-in user never are.
+//
 // Thread-safety: none; plain functions over the caller's values.
 #pragma once
 

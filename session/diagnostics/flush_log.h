@@ -1,5 +1,6 @@
 // Logs each FLUSHALL, FLUSHDB and SWAPDB, so that an operator finds the moment to which a restore has to go back. The
-// time is taken before the command runs, and rounded down. The Log limits how many lines are written.
+// line has the time, the database, the client's address and its user. The time is taken before the command runs, and
+// rounded down to a second. A flush that a script calls is not logged. The Log limits how many lines are written.
 //
 // Thread-safety: none; plain functions over the caller's values.
 #pragma once

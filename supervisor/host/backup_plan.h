@@ -1,4 +1,14 @@
-// When a host may begin a scheduled backup, and which files it deletes [backup-in-turns, backup-retention].
+// When a host may begin a scheduled backup, and which files it deletes.
+//
+// **[backup-in-turns]** One scheduled backup is due in each period of `backup-schedule`. The hosts have turns of kTurn
+// by the leader's clock, in the order of their names, and each period begins with another host. A host begins in the
+// first half of its turn, if the status shows neither a scheduled backup of this period nor a running backup. The
+// backup of a dead host stops counting as running after two leases. A host that stalls for more than half a turn may
+// cause a second backup, which does no harm. After a recovery, each host makes one backup in its next turn, because the
+// earlier ones may be on the lost hosts.
+//
+// **[backup-retention]** A host deletes only files with the exact name of a scheduled backup of its own cluster. The
+// name has the generation and the last loss of keys, and the newest file of each such pair stays [backup-kept].
 //
 // Thread-safety: pure functions.
 #pragma once

@@ -1,7 +1,10 @@
-// Mends what evictions in the cluster do to replayed commands [import-evicts].
+// Mends what evictions in the cluster do to replayed commands.
 //
-// HSET on an evicted hash makes a hash with one field, and INCR starts again at 0. So this class remembers the keys of
-// all commands whose result depends on an earlier value, and copies them from the source again at the cut-over.
+// **[import-evicts]** The cluster may evict keys while the import follows a server. HSET on an evicted hash makes a
+// hash with one field, and INCR starts again at 0. So this class remembers the keys of all commands whose result
+// depends on an earlier value. After any eviction, the cut-over copies these keys and the locks from the source again.
+// So a key is either absent or equal to the source's, or the import warns that it could not ensure this. An append-only
+// file has no server to ask, so an eviction fails its import.
 //
 // Thread-safety: none; run() blocks.
 #pragma once

@@ -1,4 +1,8 @@
-// Copies a source that cannot be followed into temporary files, and later tells what the copy lacks [import-scans].
+// Copies a source that cannot be followed into temporary files, and later tells what the copy lacks.
+//
+// **[import-scans]** Without PSYNC, the import reads each key with DUMP into a temporary RDB file, and imports that. It
+// then reports which keys have changed at the source. Unless the source's counters show no write, that takes a second
+// scan.
 //
 // Thread-safety: none; the calls block. Lifetime: the target and the source must outlive the object.
 #pragma once

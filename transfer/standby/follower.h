@@ -1,6 +1,10 @@
 // `chainring standby follow`: keeps a cluster equal to the source that its setting standby-of names
 // (docs/design/following.md). Any number of these may run, and one of them works.
 //
+// A follower that is behind joins segments up to 4 MiB. It sends only writes and scripts, whatever the source says. It
+// leaves out the source's own note, so a standby can follow a standby. A follower that cannot reach the source for 30 s
+// lets the others try.
+//
 // Thread-safety: none. It blocks SIGINT and SIGTERM.
 #pragma once
 

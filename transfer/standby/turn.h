@@ -4,6 +4,9 @@
 // A thread with its own connection renews the lock, reads the setting standby-of, and reports the follower's state to
 // the cluster. So a long transaction does not end the turn.
 //
+// **[standby-shared]** A follower makes the value of `standby-of` from a file cluster-wide, unless the leader already
+// has a value. A promotion leaves the empty one, so no file undoes it.
+//
 // Thread-safety: one thread may use the object. Lifetime: `options` must outlive it.
 #pragma once
 
