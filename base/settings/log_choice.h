@@ -1,5 +1,9 @@
-// Whether a cluster keeps append-only logs when nobody sets appendonly. The cluster chooses that once, when it is
-// bootstrapped [log-by-default].
+// Whether a cluster keeps append-only logs when nobody sets appendonly.
+//
+// **[log-by-default]** The first leader decides from its own settings whether the cluster keeps logs, and nothing
+// changes that later. The choice is replicated like a setting [shared-settings], and counts wherever nobody has set
+// `appendonly`. The first nodes hear of it before they register, so their logs count from the first write. It needs
+// cluster version 36.
 //
 // Thread-safety: pure functions.
 #pragma once

@@ -1,4 +1,9 @@
-// Derives the changes that make a cluster match its list of hosts [list-is-applied].
+// Derives the changes that make a cluster match its list of hosts.
+//
+// **[list-is-applied]** The list alone only adds [hosts-follow]. Only `chainring reshard hosts` removes the nodes and
+// coordinators of unlisted hosts. It begins when every listed host has a node, and enough of them offer a coordinator.
+// It derives its steps from the status, so it can be repeated.
+//
 // Thread-safety: value types and pure functions.
 #pragma once
 

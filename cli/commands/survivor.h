@@ -1,4 +1,8 @@
-// The running `chainring host` on which `chainring recover` starts the next generation [survivor-recovers].
+// The running `chainring host` on which `chainring recover` starts the next generation.
+//
+// **[survivor-recovers]** Without `--coordinators`, the command evaluates the statements itself, so nothing changes
+// before the operator agrees. It then has `chainring host` set its coordinator's directory aside and start a group of
+// one. It does without the absent nodes [serve-older], and empties at most as many slots as its plan has named.
 //
 // Thread-safety: none; one owner. The calls block.
 #pragma once

@@ -1,4 +1,8 @@
 // `chainring upgrade`: shows which process runs which release, and finishes an upgrade [finish-when-all].
+//
+// **[installed-is-not-finished]** `chainring upgrade finish` fails if its own program is newer than a process of the
+// cluster. It still finishes an earlier upgrade that is ready, because the next rolling restart needs that.
+//
 // Thread-safety: none; the command blocks the signals that end a process.
 #pragma once
 

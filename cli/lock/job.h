@@ -1,4 +1,4 @@
-// Runs a job, which is a command with all its descendants, and ends it before its lease does [run-kills-first].
+// Runs a job, which is a command with all its descendants, and ends it before its lease does.
 //
 // The calling process is the wrapper. It renews the lease, and may block while it does. Its child, the watchdog, starts
 // the command and enforces the deadline. Both are child subreapers, so either one finds the whole job when the other is
@@ -8,6 +8,11 @@
 // watchdog, and the kernel sends SIGCONT to the wrapper when the watchdog's socket closes. A second thread of the
 // watchdog renews the lock while job control has suspended the wrapper, and while a descendant cannot be signalled. The
 // thread that enforces the deadline never waits for the network.
+//
+// **[run-kills-first]** `chainring lock run` kills every descendant of its command a tenth of the TTL before the lock
+// can expire, and at least 100 ms before. SIGTERM comes another tenth earlier. The lock is released only when no
+// descendant is left. This holds if the wrapper or the watchdog is killed, and if either or both get SIGSTOP. If a
+// descendant cannot be signalled, the lock is renewed until it exits, as long as the cluster answers.
 //
 // Thread-safety: none. A program runs at most one job, on its only thread. Times are those of io::read_mono().
 #pragma once

@@ -6,6 +6,13 @@
 // replaces is removed, and only then it gets a vote. So the group never depends on an empty disk, and a dead disk is
 // not counted beside its successor.
 //
+// **[readmit-one]** The leader readmits a coordinator only if all of these hold. The status names one that does not.
+//   - The roster lists the name, the process has proved the peer secret, and this leader has not heard the listed
+//     coordinator for kReadmitAfter.
+//   - The directory of the new process has never held an entry of a Raft log.
+//   - No other change of the group is in progress or waiting, and no operator is removing the name.
+//   - All other coordinators answer, have nearly all of the log, and are a majority of the group.
+//
 // Pure. Thread-safety: functions over the caller's values.
 #pragma once
 

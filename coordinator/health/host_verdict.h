@@ -1,5 +1,6 @@
 // Chooses the fewest hosts whose absence leaves only good links [fewest-hosts]. That is a smallest vertex cover of the
-// bad links, under the constraint that slots keep their copies.
+// bad links, under the constraint that slots keep their copies. Finding one is NP-hard, so the search has a limit of
+// steps. With many faults it may take out more hosts than necessary, but it keeps the constraint.
 //
 // Among equally small choices, the present one stays. Otherwise the host with more silent links goes, then the one with
 // more trouble in the last minute, then one without copies, and then the accused. A link has *trouble* when it is

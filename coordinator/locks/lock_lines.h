@@ -1,7 +1,12 @@
-// The clients that wait in LOCK ACQUIRE, in one line for each lock [lock-line, all-names, shared-locks].
+// The clients that wait in LOCK ACQUIRE, in one line for each lock [lock-line].
 //
-// All lines have the same order, that of arrival. So the oldest waiter is first in all its lines, and waiters for
-// several names cannot block each other in a circle. Nobody holds a name while waiting for another.
+// **[all-names]** Several names are granted together, with one token, and a waiter holds none of them while it waits.
+// All lines have the same order, that of arrival. So the oldest waiter is first in all its lines, and waiters cannot
+// block each other in a circle. A waiter keeps a free name from later waiters only for a while (kKeepsFor), because one
+// of them may be the holder of its other name. An owner does not queue for a name that it holds.
+//
+// **[shared-locks]** A shared lock is a hash in which each owner has its own token and deadline. `MOST n` admits the
+// asker while fewer than n owners hold it. New sharers wait behind an exclusive waiter.
 //
 // Volatile: a new leader begins without waiters, and their routers ask again. Thread-safety: none; one owner. The
 // context is not owned and outlives it.

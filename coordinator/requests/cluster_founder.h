@@ -2,6 +2,9 @@
 // next generation of a cluster that has lost all its coordinators [next-generation]. So does a group that has
 // bootstrapped a new cluster meanwhile [recovery-replaces].
 //
+// **[founding-rules]** A cluster gets the setting `placement-rules` once, in the log entry that bootstraps it. So no
+// restart, upgrade or replay of the log changes its rules, and a recovered cluster has the rules of its cluster map.
+//
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 

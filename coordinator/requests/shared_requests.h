@@ -3,6 +3,9 @@
 // import asks for [import-holds-expiry, tokens-go-on]. The leader proposes the commands, and sends the outcome to nodes
 // and routers.
 //
+// **[pause-ends-at-restart]** A restart of the whole cluster ends CLIENT PAUSE, as a restart of Redis does. A restart
+// of the coordinators, or a rolling restart of the nodes, leaves the pause in force.
+//
 // Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 

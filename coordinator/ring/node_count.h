@@ -1,6 +1,8 @@
 // The wanted number of nodes, as the file `node-count-file` gives it, and the ordinals that it is compared with
 // [count-removes].
 //
+// The file holds one decimal number, and blanks, line ends and a byte order mark around it are ignored.
+//
 // Thread-safety: value types and pure functions.
 #pragma once
 

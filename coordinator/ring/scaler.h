@@ -1,11 +1,21 @@
-// Decides which nodes enter and leave the ring without an operator [join-together, removal-stands, count-removes]. The
-// workers of a node enter and leave together. See docs/design/scaling.md.
+// Decides which nodes enter and leave the ring without an operator [removal-stands, count-removes]. The workers of a
+// node enter and leave together. See docs/design/scaling.md.
 //
 // A node is added only when all its workers run, and not if an operator has removed one of them. The ordinal is that of
 // the node: `node-3-1` has the ordinal 3 if its heartbeats say that it is a worker, and 1 otherwise. When the number of
 // workers changes, the parent runs the former members with `join no`, so that they do not come back. The leader waits
 // at least three seconds before it adds new workers of a node that is in the ring, so that the parent usually comes
 // first and passes the node's weight on.
+//
+// **[join-together]** The leader adds new nodes in one Raft entry, so they cause one resharding. It waits a limited
+// time until as many nodes run as the count asks for, or without a count, until no further node comes. With
+// `initial-nodes`, it adds nobody before the first cluster map.
+//
+// Without a count file, all nodes join and nobody leaves. Nobody joins or leaves while the file is damaged or has not
+// been read, while resharding is paused, or between a graceful shutdown and the moment when the slots are served again.
+//
+// The leader refuses to cancel an automatic removal, or to add a node beyond the count, because the count would remove
+// the node again. An automatic change that begins during another change becomes a part of it, and is cancelled with it.
 //
 // Volatile: the count comes from this coordinator's own file, and the settings of nodes from their heartbeats. Pure:
 // time is an argument. Thread-safety: none; one owner.

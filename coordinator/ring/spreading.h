@@ -4,6 +4,11 @@
 // **[one-head-stays]** The head of the home keeps that role while the target has it in the chain. Another head would
 // get the same load, so the leader changes the order in the target instead.
 //
+// **[collections-by-consent]** A kind with collections is only suggested, because queues keep their jobs in hashes.
+//
+// **[spread-again]** The leader also spreads when the home exceeds its share by a quarter, and announces that first. It
+// never brings keys home by itself.
+//
 // Volatile: a new leader asks for a new census. Pure: time is an argument. Thread-safety: none; one owner.
 #pragma once
 

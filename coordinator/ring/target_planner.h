@@ -13,6 +13,9 @@
 // leader compares that with the heartbeats, and makes a new target if that relieves the fullest member by 4 %. A
 // failure or a restart keeps the figure, so it moves no slot without need.
 //
+// While spare copies are left out, the status has the problem `copies_without_room`. Dropping them takes a few dozen
+// barriers, so a burst that fills all free memory within a fraction of a second can still evict keys or be refused.
+//
 // Volatile: a new leader checks the replicated target against the heartbeats. Pure: time is an argument.
 // Thread-safety: none; one owner.
 #pragma once

@@ -2,8 +2,11 @@
 // the shared settings. Only applying a log entry changes it, and the same entries produce the same state at every
 // coordinator [deterministic-apply]. It therefore uses no clock, no randomness and no I/O.
 //
-// The replies to applied requests are stored for retries. The digest has only the code of an error, so a release may
-// reword one [digest-without-texts]. Any other change of an outcome has to depend on the version of its entry.
+// The replies to applied requests are stored for retries.
+//
+// **[digest-without-texts]** Coordinators compare a digest of the outcomes of their entries. It has only the code of an
+// error, so a release may reword the rest. The digests of releases before 0.3.0 are not compared. Any other change of
+// an outcome has to depend on the version of its entry.
 //
 // Thread-safety: none; one owner.
 #pragma once

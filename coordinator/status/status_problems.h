@@ -1,5 +1,7 @@
 // What is wrong in a cluster and what an operator does next, for RING STATUS and the metrics.
 //
+// **[no-log-shown]** The status warns while no node writes a log and some keys may not be evicted.
+//
 // Thread-safety: pure functions over the caller's values.
 #pragma once
 

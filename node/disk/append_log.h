@@ -11,6 +11,13 @@
 //
 // While a log stands for sealed slots, the node neither rewrites nor removes it, even if appendonly is switched off.
 //
+// A pass [log-passes] begins when the log is twice as large as the latest copies of its slots, and has at least
+// `auto-aof-rewrite-min-size` bytes.
+//
+// A slot that the old log had itself inherited [log-inherits] is rewritten at once, so a log needs only the one before
+// it. If the disk has no room for a second copy, the pass that rewrites inherited slots waits. A node that only catches
+// up then inherits nothing, so that its old log can go.
+//
 // Thread-safety: none; one owner. The arguments of the constructor outlive it. Memory: what waits for the disk, which
 // is kWaitingBytesMax and one record at most.
 #pragma once

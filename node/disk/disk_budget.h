@@ -10,6 +10,9 @@
 // memory-share of the free space, because nodes that share a machine usually share a disk. A small disk does not
 // prevent the bootstrap, because `maxmemory auto` may be far more than the data.
 //
+// **[unwritable-dir-named]** A node that is to save its data checks every second that it can write to its directory. If
+// it cannot, the status names the node and the remedy.
+//
 // Thread-safety: none; one owner. The arguments of the constructor outlive it. Units: bytes.
 #pragma once
 

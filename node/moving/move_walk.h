@@ -2,6 +2,9 @@
 // (docs/design/moving-keys.md). It makes one pass after the other, and leaves out the slots that MovedKeysCheck has
 // under their present epoch. During a move, a slot gets there after a whole walk that has met no such key [move-ends].
 //
+// **[move-ends-usable]** A move does not end while a new slot is still building a large value. The previous slot is
+// reported only when its sweeps and fetches have been carried out everywhere.
+//
 // Pure. Thread-safety: none; one owner. The arguments of the constructor outlive it.
 #pragma once
 

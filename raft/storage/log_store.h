@@ -4,6 +4,9 @@
 //
 // A store decides what is written, and hands it out as work for a disk's thread [sync-beside].
 //
+// A new directory also begins with a WriteAheadLog, whose files need free space. The server moves its log to the
+// ReservedLog in one atomic step [owned-space].
+//
 // Thread-safety: none; one owner. Ownership: the disk is not owned and outlives the store.
 #pragma once
 

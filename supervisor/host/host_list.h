@@ -1,4 +1,15 @@
-// The list of hosts, and this machine's place in it. Thread-safety: pure functions, apart from the given look-ups.
+// The list of hosts, and this machine's place in it.
+//
+// **[listens-as-listed]** Without `bind`, a host listens on the address of its entry. If that is no address of the
+// machine, or a loopback address that stands for the machine's own name, the host takes another one and logs a warning.
+// It first tries the machine's addresses to which the name also resolves. Then it tries those from which it reaches the
+// other hosts or its own entry, and last all its addresses. The first and the last step prefer IPv4.
+//
+// If a step finds several addresses, a new host exits, and a member listens on all addresses. A host whose address,
+// name or route may only be late exits with status 1, so that its service manager tries again. On the host itself,
+// processes and commands take a name that resolves to a loopback address for the machine.
+//
+// Thread-safety: pure functions, apart from the given look-ups.
 #pragma once
 
 #include <string>

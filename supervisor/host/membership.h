@@ -5,6 +5,14 @@
 // While there is no leader, it only corrects the addresses of coordinators that answer at other listed hosts. A host
 // keeps its names when it moves, so a new host avoids those that the cluster has at other addresses.
 //
+// **[old-hosts-yield]** A member asks the listed hosts before it starts its coordinator. Whenever it finds a later
+// generation of its cluster, it sets its old coordinator aside. So two old hosts that return elect no leader, unless
+// neither reaches the new generation. They cannot tell that case from the loss of one host.
+//
+// **[rivals-stay-apart]** Two survivors that are recovered without each other get the same generation. Their epochs
+// then stand for different writes, so one must never catch up from the other. A host therefore saves the id of its
+// group, and only logs an error about another group of its generation.
+//
 // Thread-safety: value types and pure functions.
 #pragma once
 

@@ -5,6 +5,9 @@
 // Sentinel ports count up from sentinel-port, and their TLS ports from tls-port. If tls-port is P, every process
 // accepts only TLS at its own port instead. The ports that the routers announce count down from announce-port.
 //
+// `up` passes settings to its children only by their configuration files. It removes the variables of all settings from
+// their environment, because a variable would override the file.
+//
 // In a container, `bind` and `announce-host` are only for the routers, and all other processes stay on the loopback
 // address [only-routers-are-open]. Thread-safety: pure functions.
 #pragma once
@@ -114,8 +117,9 @@ struct ChildSettings {
 };
 [[nodiscard]] ChildSettings child_settings(const ClusterPlan& plan, const PlannedProcess& process, const UpCommand& up);
 
-// With stop-within, the routers may drain for this long. The coordinators then have as long again to begin the
-// shutdown, and the rest of the time is for saving. Without stop-within it is kNever.
+// `up` divides stop-within into fifths, and this is one of them. The routers drain within the first. If no leading
+// coordinator has begun the shutdown by the end of the second, `up` asks the nodes directly. The rest is for saving,
+// which `up` never interrupts. Without stop-within it is kNever.
 [[nodiscard]] Micros stop_step(const Settings& up);
 
 // The setting memory-share of one process, so that all processes of the plan fit the memory together [auto-fits].

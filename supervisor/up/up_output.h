@@ -1,7 +1,10 @@
 // What `chainring up` prints.
 //
-// For a terminal, the endpoints go to standard output and everything else goes to standard error. In a container,
-// every line is a log entry on standard output, and so are the lines of the child processes [one-log].
+// For a terminal, the endpoints go to standard output and everything else goes to standard error.
+//
+// **[one-log]** In a container, every line that `up` or one of its processes prints is a log entry on standard output,
+// with the name of that process. Each child writes to a pipe of its own, from which `up` passes on whole lines. `up`
+// makes an entry of any other line, such as a library's complaint.
 //
 // Thread-safety: safe. No method waits for the reader of the output [log-never-blocks].
 #pragma once

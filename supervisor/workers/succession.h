@@ -1,6 +1,9 @@
-// Decides how a node that was started with another number of workers takes over from its earlier members
-// [workers-take-over]. Slots and saved files belong to the name of a member. So a former member that still has slots is
-// started beside the present workers, and runs until an ordinary resharding has moved its slots away.
+// Decides how a node that was started with another number of workers takes over from its earlier members.
+//
+// **[workers-take-over]** A change of the number of workers loses no key. Slots and saved files belong to the name of a
+// member. So the parent starts every former member that a chain still contains beside the present workers, and asks for
+// a resharding that replaces it. It removes that member's files once all slots have all their copies, and a log that
+// counts if nodes write logs.
 //
 // Thread-safety: value types and pure functions.
 #pragma once
