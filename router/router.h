@@ -3,6 +3,9 @@
 // It gives its parts their turn, hands each frame of a link to the part that it concerns, and applies the coordinators'
 // tables. What clients send goes to Requests. It holds no data: it keeps only requests that are not answered yet.
 //
+// **[name-spares-node]** A separate router exits when another one has its name. A router inside a node logs that error
+// and keeps asking for the name, so that the node and its copies stay.
+//
 // Owns no socket, file, clock or thread: those are behind Transport, Random and the turn's `now`.
 // Thread-safety: none; all calls come from one event loop. Transport, Random and Log are not owned and outlive it.
 #pragma once

@@ -1,4 +1,7 @@
 // Runs one role, or a node with a router inside, on an event loop. It knows roles only through the interface Process.
+//
+// **[inside-counts-once]** With a router inside, only the node exports the metrics of the process: its CPU time,
+// memory, open files and TLS.
 #pragma once
 
 #include <functional>

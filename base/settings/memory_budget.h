@@ -3,6 +3,21 @@
 // Huge pages that are partly used take about 16 MiB. A process whose part for free pages is smaller than that at its
 // start uses no huge pages. With `auto`, that is a node below 368 MiB, or a router below 152 MiB.
 //
+// A process first reserves its base memory, and `auto` sets a node's maxmemory to 3/5 of the rest. The table shows how
+// a node and a router divide what remains. If maxmemory is a size or 0, the buffers get the parts that they have with
+// `auto`, and transactions have only their own setting.
+//
+//   use                                                       node  router
+//   transactions and scripts, at most maxmemory-transactions  1/4
+//   buffers of clients, at most maxmemory-clients             1/6   1/4
+//   free pages that the allocator keeps                       1/8   1/8
+//   uncommitted writes                                        1/16
+//   replies that wait for a commit                            1/16
+//   requests that wait for their slot                               1/8
+//   socket buffers [socket-budget]                            1/6   1/4
+//   subscriptions [subscriptions-fit]                               1/4
+//   unassigned                                                1/6
+//
 // Thread-safety: plain values and pure functions. Units: bytes.
 #pragma once
 

@@ -1,5 +1,10 @@
 // The memory of a router that shares its machine or its process with a node [inside-has-budget].
 //
+// If the memory-shares of a node and the router inside it add up to more than 100, the router gets about an eighth,
+// which comes from the node's buffers and not from its data. Both budgets are strict with every `maxmemory`
+// [auto-fits]. The node's budget also covers the code and the unassigned reserve. The last file descriptors go only to
+// connections at the node's port, so that its peers can still link.
+//
 // Thread-safety: pure functions. Units: bytes.
 #pragma once
 

@@ -7,6 +7,9 @@
 // The weight adapts to the load. It grows with each hit that plain LRU would have missed, and shrinks with each miss
 // that plain LRU would have hit. At its least the ranking is that of plain LRU.
 //
+// The history of evicted keys can take 1/32 of the memory at once. The member then serves on above maxmemory while it
+// evicts.
+//
 // Deterministic. Thread-safety: none. Times are in milliseconds of the wall clock.
 #pragma once
 

@@ -1,5 +1,8 @@
 // Frees deleted keys in small steps, so that a large value or a flushed table does not block the event loop.
 //
+// **[freed-in-steps]** The memory of a flushed table or a large value counts as free step by step, as it is freed in
+// the background. A snapshot that alone holds such a table frees the keys that it has read.
+//
 // Thread-safety: none. Ownership: it owns all that it is given.
 #pragma once
 

@@ -8,6 +8,15 @@
 // the usual buffers of all connections would fill half of the budget, further connections begin with a window of about
 // 2 KiB. The kernel widens it during their first long request, which takes a few more round trips.
 //
+// Senders that pause because of dropped packets do not count as stalled meanwhile [only-stalled-closed].
+//
+// The budget has these limits:
+//   - Each client keeps at least kSocketBufferBytesMin in each direction, and the kernel always takes one packet for an
+//     empty socket.
+//   - It does not count the state of TLS sessions.
+//   - Before Linux 6.2, the announced window is an estimate. Before Linux 5.14, the kernel does not tune a buffer again
+//     once it has been limited.
+//
 // Thread-safety: none; belongs to one SocketLimits. It makes no system calls. Units: bytes.
 #pragma once
 

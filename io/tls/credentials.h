@@ -1,6 +1,11 @@
 // What a process uses for TLS at present: its certificates, the peers' keys, and which connections must be encrypted.
 // It also counts the handshakes. The Networks of one event loop share it.
 //
+// **[certificates-reload]** A process reads its certificate, its key and the authorities at its start, at each CONFIG
+// SET of their settings, and when the files have changed. A new certificate does not affect open connections. Files
+// that cannot be used make a start or a CONFIG SET fail. A running process keeps the previous ones, and tries changed
+// files again.
+//
 // Thread-safety: none; it belongs to one event loop. The Log is not owned and outlives it.
 #pragma once
 

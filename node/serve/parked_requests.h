@@ -1,6 +1,9 @@
 // The requests that wait at a node, in one *queue* for each flow [client-order]. Only the first request of a queue may
 // run. The queues take turns, so that a long pipeline holds up no other client.
 //
+// **[short-replies-pass]** While the link to a router is full, the node parks the requests that expect long replies,
+// and reads on. Parked flows take turns, and after each long reply those that expect short ones go first.
+//
 // Thread-safety: none; one owner. Ownership: it owns copies of the requests, whose addresses stay. Units: bytes.
 // Limits: kBytesMax of requests, and kLargeBytesMax of those that are larger than that.
 #pragma once

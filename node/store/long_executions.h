@@ -1,6 +1,9 @@
 // Executions that may take long: suspended when their budget of a turn is used up, resumed in later turns, undone when
 // their slot leaves [long-command, abort-undoes]. The slot of one that is suspended is busy.
 //
+// The replies of long commands grow after they have begun. If they outgrow the budget together, the one with the
+// shortest reply is rolled back and runs again later [reply-fits].
+//
 // Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.
 #pragma once
 

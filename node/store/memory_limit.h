@@ -14,6 +14,10 @@
 // Uncommitted writes, replies that wait for a commit, and the chunks of a long value in flight are not in the level,
 // because they are freed without any eviction.
 //
+// **[deleted-is-free]** No write is refused because of keys that are still being freed in the background, so a full
+// cluster can be refilled right after `FLUSHALL`. Freeing keeps ahead of the new writes. While a member is near its
+// limit, the head answers deletions itself, so it has that member's new report before the client can write again.
+//
 // Pure. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it. Units: bytes.
 #pragma once
 

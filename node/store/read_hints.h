@@ -1,11 +1,12 @@
-// Tells the other members of this node's chains which keys it has read, and marks the keys that they have read
-// [read-hints]. So each member knows how its keys are used, for eviction, for OBJECT IDLETIME and for the time after a
-// failover. See docs/design/eviction.md.
+// Tells the other members of this node's chains which keys it has read, and marks the keys that they have read. So each
+// member knows how its keys are used, for eviction, for OBJECT IDLETIME and for the time after a failover. See
+// docs/design/eviction.md.
 //
-// Under the LRU and LFU policies, the head also hears of further reads in the same second, up to 1,024 in each report.
-// Reports leave every 5 ms under these policies, and every 100 ms otherwise. So the crash of a member loses its reads
-// of that last interval. A write command that changes only a deadline, or nothing, counts as a read. Before cluster
-// version 36, hints go only to the head, and nobody asks for them.
+// **[read-hints]** A member tells the other members of the chain of a key's first read in each second, and of each read
+// that raises its LFU counter. Under the LRU and LFU policies, the head also hears of further reads in the same second,
+// up to 1,024 in each report. Reports leave every 5 ms under these policies, and every 100 ms otherwise. So the crash
+// of a member loses its reads of that last interval. A write command that changes only a deadline, or nothing, counts
+// as a read. Before cluster version 36, hints go only to the head, and nobody asks for them.
 //
 // **[idle-time]** Before a member answers OBJECT IDLETIME or OBJECT FREQ, also in a script or a transaction, it asks
 // the others for their hints. The slot waits for the answers, but at most 100 ms. The others then send each hint at

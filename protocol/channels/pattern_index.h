@@ -1,8 +1,12 @@
-// Finds the patterns that match a channel without trying them all [patterns-indexed].
+// Finds the patterns that match a channel without trying them all.
 //
-// Each pattern is filed under a *window*: up to eight literal bytes of it, which every matching channel must contain.
-// A pattern gets that one of its windows under which the fewest others are filed. A match looks up each piece of the
-// channel, and tries only the patterns that it finds there and those without any literal byte.
+// Each pattern is filed under a *window*: up to eight literal bytes of it, which every matching channel must contain. A
+// pattern gets that one of its windows under which the fewest others are filed. A match looks up each piece of the
+// channel.
+//
+// **[patterns-indexed]** A message tries only the patterns whose literal bytes occur in its channel, and those that
+// have none. These share a limited number of steps, of which each first gets an equal part. So only costly patterns
+// stay undecided.
 //
 // Pure. Thread-safety: none; one owner. Ownership: the patterns are not owned. Units: a *step* is about the time to
 // compare one character. Memory: 256 KiB for a filter, once there have been more than kUnindexedMax patterns.

@@ -1,7 +1,9 @@
-// Which places are down, and which clients have just had a request fail in an outage [pipeline-fails-together].
+// Which places are down, and which clients have just had a request fail in an outage.
 //
-// A timeout usually begins when its request is sent on. For a *failing* client, it begins when the request reaches the
-// router, if the request needs a place that is down. So the requests of a pipeline do not use up a timeout each.
+// **[pipeline-fails-together]** A timeout usually begins when its request is sent on. When a request has failed in an
+// outage, its client counts as *failing* for one timeout. For such a client, a timeout begins when the request reaches
+// the router, if the request needs a place that is down. So the requests of a pipeline do not use up a timeout each.
+// Requests for healthy slots run as usual.
 //
 // A slot is down if the link to its head is closed, that head has lost its lease, its chain is being replaced, or a
 // request to it has just timed out. All slots are down while no coordinator leads.

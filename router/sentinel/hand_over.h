@@ -1,18 +1,22 @@
 // The first part of a router's graceful shutdown, in which its clients move to the other routers [sentinel-drain].
 //
-// A worker loses a job if its connections close between the pop and its next write. So a router for job queues first
-// stops handing out jobs, and serves all other requests for a while [jobs-drain]. In that time, waiting pops end as if
-// they had timed out. New blocking pops are held back, unless they are in the middle of a pipeline. BullMQ's BZPOPMIN
-// of a key that ends in ":marker" is not, because it takes no job.
+// **[jobs-drain]** A worker loses a job if its connections close between the pop and its next write. So with
+// `outage-reply loading`, a router hands out no more jobs once its graceful shutdown has begun. It serves all other
+// requests until the workers have stopped acknowledging jobs, but for at most a quarter of drain-timeout-ms. In that
+// time, waiting pops end as if they had timed out. New blocking pops are held back, unless they are in the middle of a
+// pipeline. BullMQ's BZPOPMIN of a key that ends in ":marker" is not, because it takes no job.
 //
-// Some libraries close their busy connections at a switch, and send the unanswered commands again. So the writes of
-// Sentinel clients are paused before the switch is announced. A write whose connection ends meanwhile never runs.
+// Some libraries close their busy connections at a switch, and send the unanswered commands again. So the router first
+// answers the present pipeline of each Sentinel client, and pauses the writes behind it. It ends blocking commands as
+// if they had timed out, and gives the clients time to read these replies. Only then does it tell the leader that it
+// drains. The list shows it as down when all its workers have done so, and all routers name another master. A write
+// whose connection ends meanwhile never runs.
 //
 // Other libraries ask a Sentinel again only when they find their connection closed, and they report an error if they
 // have sent a request on it. So the remaining writes run after a while, and each busy client is then closed together
 // with a reply, as an HTTP server does. The clients that are left at the end are mostly idle.
 //
-// A short stop-within shortens all these times.
+// These steps take a few leases, and at most half of drain-timeout-ms. A short stop-within shortens all these times.
 //
 // Thread-safety: none. What the constructor gets is not owned and outlives it. All times are monotonic.
 #pragma once

@@ -5,6 +5,9 @@
 // first stream while it checks that the others have the group, so no stream delivers entries after an earlier one has
 // failed. Raft locks are tried in turn.
 //
+// **[ask-at-once]** Independent keys in several slots are asked at once, and their replies count in the order in which
+// the command names them. So the number of round trips does not grow with the number of empty keys.
+//
 // Thread-safety: none. What the constructors get by reference outlives them, but for the request and the plan.
 #pragma once
 

@@ -1,4 +1,11 @@
 // The settings of `chainring host`. They are those of `up`, with other defaults, a few exceptions, and the key `hosts`.
+//
+// **[certificate-is-enough]** Under `chainring host`, `tls-cert-file` changes two defaults. `tls-cluster` becomes
+// `yes`, and `tls-auth-clients` becomes `no` if no authority is set. So a rolling restart switches TLS on. With an
+// authority, clients still need certificates. Release 0.6.0 refused a certificate without an authority or
+// `tls-auth-clients`, so none of its configurations is less strict under these defaults. A value in the file of a
+// former unit counts as set.
+//
 // Thread-safety: pure functions.
 #pragma once
 

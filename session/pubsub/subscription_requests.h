@@ -1,5 +1,10 @@
-// Runs the requests that change subscriptions, and removes those that have ended. It works in steps
-// [subscriptions-in-steps], and refuses what does not fit [subscriptions-fit]. A client is held while its request runs.
+// Runs the requests that change subscriptions, and removes those that have ended. It works in steps, and refuses what
+// does not fit [subscriptions-fit]. A client is held while its request runs.
+//
+// **[subscriptions-in-steps]** A process adds and removes only a few hundred names in a turn, and pauses while the
+// nodes have many changes to confirm. A subscription that ends gets no further message, and is removed later. The reply
+// to a long UNSUBSCRIBE or RESET waits until the nodes know of the removal. The full list for a new link leaves in
+// parts, and the node keeps to the old list until the last part has come.
 //
 // Thread-safety: none; one owner. What the constructor gets is not owned and outlives it. Units: work is in bytes, as
 // SubscriptionSets::bytes_of() counts them.
