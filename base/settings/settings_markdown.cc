@@ -74,9 +74,9 @@ If it is ambiguous but those releases accepted it, the node warns and takes it l
 
 ## Secrets
 
-The secrets are `requirepass`, `requirepass-previous`, `peer-secret`, `peer-secret-previous` and `tls-key-file-pass`. Do
-not put them on the command line, where every user of the host can see them with `ps`. Use a variable, or a
-configuration file that only the process can read.
+The secrets are `requirepass`, `requirepass-previous`, `peer-secret`, `peer-secret-previous`, `masterauth` and
+`tls-key-file-pass`. Do not put them on the command line, where every user of the host can see them with `ps`. Use a
+variable, or a configuration file that only the process can read.
 
 A secret can also be in a file of its own, as Docker and Kubernetes provide it. Add `_FILE` to the name of its variable:
 `CHAINRING_REQUIREPASS_FILE=/run/secrets/password`. The file is read when the process starts. A line break at its end is
