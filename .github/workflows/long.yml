@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [seeds, unsharded, threads, upgrades, celery, package, containers, mutations]
+        part: [seeds, unsharded, threads, extremes, upgrades, celery, package, containers, mutations]
     runs-on: ubuntu-latest
     timeout-minutes: 360
     container:

@@ -12,7 +12,7 @@ DEV = """#!/bin/sh
 test "$1" = prepare || echo "$*" >>build/calls
 test "$1 $2" != "$(cat build/failing)"
 """
-SANITIZERS = "test asan ^(protocol|fuzz|engine|extremes)_test:"
+SANITIZERS = "test asan ^(protocol|fuzz|engine)_test:"
 CLOCKLESS = "test extended -L clockless"
 ALL = {"fmt --check", "lint --scripts", "lint --warnings", "test", "test extended -LE clockless", SANITIZERS, CLOCKLESS,
        "lint --changed"}

@@ -3,6 +3,7 @@
   seeds        the simulators and the torture test, with seeds that have not run before
   unsharded    the comparisons with Redis and the applications, on clusters without sharding
   threads      the code that has threads, under the thread sanitizer
+  extremes     every command with extreme arguments in a simulated cluster, under the address sanitizer
   upgrades     real clusters that go from one release to another; this builds three more programs
   celery       Celery through ten kills, a rolling restart and an outage
   package      ./dev release in a fresh clone, with its time and memory, and clusters from the files that it makes
@@ -57,6 +58,7 @@ PARTS = {
                             ["test", "unsharded-applications"]],
     # The sanitizer makes each process several times slower, so two clusters at once would miss their deadlines.
     "threads": lambda _: [["test", "tsan", name, "--parallel", "1"] for name in TESTS_WITH_THREADS],
+    "extremes": lambda _: [["test", "asan", "^extremes_test:"]],
     "upgrades": lambda _: [["test", "upgrades"]],
     "celery": lambda _: [["test", "celery"]],
     "package": lambda _: [["test", "from-clone"]],
