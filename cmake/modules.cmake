@@ -14,8 +14,10 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CHAINRING_PROFILE)
   set(CHAINRING_OPTIONS_warm -O1)
   set(CHAINRING_OPTIONS_cold -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # it guesses wrong at this level
   set(CHAINRING_OPTIONS_test -O0 -DCATCH_CONFIG_FAST_COMPILE)
-  if(NOT CHAINRING_SANITIZE)  # the reports of sanitizers need line numbers
-    list(APPEND CHAINRING_OPTIONS_test -g0)
+  if(NOT CHAINRING_SANITIZE)  # The reports of sanitizers need all line numbers, and profiles those of hot units.
+    foreach(level warm cold test)
+      list(APPEND CHAINRING_OPTIONS_${level} -g0)
+    endforeach()
   endif()
 endif()
 if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_SANITIZE AND NOT CHAINRING_PROFILE)

@@ -25,6 +25,7 @@ chainring_unit(hot engine/string engine/generic engine/hash engine/list engine/r
 chainring_unit(hot engine/script engine/snapshot engine/stream engine/zset engine/keyspace/snapshots.cc)
 chainring_unit(hot engine/translation)
 chainring_unit(warm ring)
+chainring_unit(cold io/logger.cc)
 chainring_unit(warm_role router/export router/exports.cc router/stream)
 chainring_unit(hottest session session/commands/transactions.cc session/users/judge.cc session/users/revocations.cc)
 chainring_unit(warm_role session/commands session/users session/client/handshakes.cc
