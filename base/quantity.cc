@@ -1,13 +1,27 @@
 #include "base/quantity.h"
 
 #include <algorithm>
+#include <array>
 #include <cmath>
 #include <cstdio>
+#include <ctime>
 
 namespace chainring {
 namespace {
 
 constexpr int64_t kBarWidth = 20;
+
+std::string date_text(Millis wall, bool has_milliseconds) {
+  constexpr Millis kEndOfYear9999 = 253'402'300'799'999;
+  wall = std::clamp<Millis>(wall, 0, kEndOfYear9999);
+  const std::time_t seconds = wall / kMillisPerSecond;
+  std::tm parts{};
+  ::gmtime_r(&seconds, &parts);
+  std::array<char, 32> date{};
+  std::string text(date.data(), std::strftime(date.data(), date.size(), "%F %T", &parts));
+  if (has_milliseconds) append_text(text, '.', concat(kMillisPerSecond + wall % kMillisPerSecond).substr(1));
+  return text + " UTC";
+}
 
 std::string one_decimal(double value) {
   char text[32];
@@ -46,5 +60,9 @@ std::string duration_text(Micros duration) {
   if (whole < 3600) return concat(whole / 60, " min ", whole % 60, " s");
   return concat(whole / 3600, " h ", whole % 3600 / 60, " min");
 }
+
+std::string utc_text(Millis wall) { return date_text(wall, false); }
+
+std::string precise_utc_text(Millis wall) { return date_text(wall, true); }
 
 }  // namespace chainring

@@ -23,5 +23,9 @@ namespace chainring {
 [[nodiscard]] std::string bytes_text(int64_t bytes);
 // "0.8 s", "12 s", "3 min 20 s", "2 h 5 min".
 [[nodiscard]] std::string duration_text(Micros duration);
+// "2027-01-06 07:00:03 UTC". Times before 1970 or after 9999 are shown as these limits.
+[[nodiscard]] std::string utc_text(Millis wall);
+// The same with milliseconds: "2027-01-06 07:00:03.250 UTC".
+[[nodiscard]] std::string precise_utc_text(Millis wall);
 
 }  // namespace chainring

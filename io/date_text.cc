@@ -1,19 +1,10 @@
 #include "io/date_text.h"
 
-#include <array>
 #include <ctime>
 
 #include "base/text.h"
 
 namespace chainring::io {
-
-std::string utc_text(Millis wall) {
-  const std::time_t seconds = wall / kMillisPerSecond;
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  std::array<char, 64> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%d %H:%M:%S UTC", &parts)};
-}
 
 std::optional<Millis> parse_date(std::string text) {
   constexpr uint64_t kSecondsMax = 253'402'300'799;  // the end of the year 9999; a greater number has milliseconds

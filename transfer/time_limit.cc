@@ -1,7 +1,7 @@
 #include "transfer/time_limit.h"
 
+#include "base/quantity.h"
 #include "base/text.h"
-#include "io/date_text.h"
 
 namespace chainring::transfer {
 
@@ -22,13 +22,13 @@ Result<Millis> TimeLimit::last_change() const {
   }
   return Status(ErrorCode::invalid_argument,
                 concat("--until is too early, because the first known time of the data is ",
-                       io::utc_text(latest_ ? *latest_ : *reached_at_)));
+                       utc_text(latest_ ? *latest_ : *reached_at_)));
 }
 
 Result<std::string> TimeLimit::describe_last_change(bool has_later_files) const {
   const Result<Millis> changed_at = last_change();
   if (!changed_at) return changed_at.status();
-  return concat("the last change that is imported is from ", io::utc_text(*changed_at),
+  return concat("the last change that is imported is from ", utc_text(*changed_at),
                 is_reached() || has_later_files ? "" : ", and there is no later one");
 }
 

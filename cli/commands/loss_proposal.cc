@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "client/status_report.h"
-#include "coordinator/report/log_text.h"
 
 namespace chainring::cli {
 namespace {
@@ -105,7 +104,7 @@ Result<LossProposal> propose_older(const client::LostReport& report, const std::
   std::string text = concat("\n", quantity_text(wait ? wait->slots : client::logged_slots(report), "slot"),
                             " will be loaded from the latest logs of the running nodes, even if these do not count.\n");
   if (wait && wait->oldest_ms)
-    append_text(text, "The data goes back to about ", coordinator::utc_text(*wait->oldest_ms), ".\n");
+    append_text(text, "The data goes back to about ", precise_utc_text(*wait->oldest_ms), ".\n");
   append_text(
       text, "Later writes are then lost permanently. If a log does not count, a transaction may be there by half.\n",
       "Keys that do not fit the present placement rules or lock patterns are dropped, and the nodes log a warning.\n");

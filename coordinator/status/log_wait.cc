@@ -7,7 +7,6 @@
 #include "base/settings/worker_name.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "coordinator/report/log_text.h"
 
 namespace chainring::coordinator {
 namespace {
@@ -160,7 +159,7 @@ void explain_stuck(LogWait& wait) {
   }
   wait.next = wait.oldest_ms
                   ? concat("chainring serve-older loads them from the logs that there are, which go back as far as ",
-                           utc_text(*wait.oldest_ms))
+                           precise_utc_text(*wait.oldest_ms))
                   : "restart a node with a directory that has their log, or run chainring serve-empty to serve them "
                     "without their keys";
 }
@@ -222,7 +221,7 @@ std::optional<StatusReport::WentBack> went_back(const RingState& ring) {
   back.doubtful = start.is_doubtful;
   back.older = start.is_older;
   back.text = concat(quantity_text(back.slots, "slot was", "slots were"),
-                     " loaded from append-only logs, and the data went back to ", utc_text(start.moment));
+                     " loaded from append-only logs, and the data went back to ", precise_utc_text(start.moment));
   if (start.is_older) {
     append_text(back.text, "; logs that did not count were accepted, so a transaction may be there by half");
   } else if (start.is_doubtful) {

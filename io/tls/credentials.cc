@@ -4,9 +4,9 @@
 #include <system_error>
 #include <utility>
 
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "io/date_text.h"
 #include "io/real_clock.h"
 #include "io/tls/certificate_watch.h"
 

@@ -1,8 +1,6 @@
 #include "session/diagnostics/flush_log.h"
 
-#include <chrono>
-#include <format>
-
+#include "base/quantity.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -17,8 +15,7 @@ void log_flush(const Environment& env, const Client& client, const protocol::Com
     if (!first || !second) return;
     what = concat("SWAPDB of the databases ", *first, " and ", *second);
   }
-  const std::chrono::sys_seconds time{std::chrono::seconds(env.now.wall / kMillisPerSecond)};
-  env.log.info(concat(what, " was sent at ", std::format("{:%F %T} UTC", time), " by the client ",
+  env.log.info(concat(what, " was sent at ", utc_text(env.now.wall), " by the client ",
                       env.transport.peer_name(client.conn), " as the user ", printable(client.login.name())));
 }
 

@@ -5,8 +5,8 @@
 #include <optional>
 #include <set>
 
+#include "base/quantity.h"
 #include "base/text.h"
-#include "io/date_text.h"
 
 namespace chainring::supervisor {
 namespace {
@@ -16,7 +16,7 @@ constexpr Millis kUnfinishedBackupKeptFor = 60 * kMillisPerSecond;
 
 // These texts sort by their times.
 std::string backup_name_begin(Millis time) {
-  std::string text = io::utc_text(std::max<Millis>(time, 0));
+  std::string text = utc_text(time);
   std::erase(text, ':');
   const size_t blank = text.find(' ');
   return concat("backup-", text.substr(0, blank), 'T', text.substr(blank + 1, text.rfind(' ') - blank - 1), "Z-");

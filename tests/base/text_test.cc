@@ -7,6 +7,8 @@
 #include <rapidcheck/catch.h>
 #include <catch2/catch.hpp>
 
+#include "base/quantity.h"
+
 namespace chainring {
 
 TEST_CASE("concat: joins texts, characters and integers") {
@@ -50,6 +52,12 @@ TEST_CASE("to_lower, to_upper, equals_ignoring_case: of ASCII letters alone") {
   CHECK_FALSE(equals_ignoring_case("get", "gets"));
   CHECK_FALSE(equals_ignoring_case("@", "`"));
   CHECK_FALSE(equals_ignoring_case("[", "{"));
+}
+
+TEST_CASE("precise_utc_text: has milliseconds, and takes any number") {
+  CHECK(precise_utc_text(1'709'168'645'007) == "2024-02-29 01:04:05.007 UTC");
+  CHECK(precise_utc_text(INT64_MIN) == "1970-01-01 00:00:00.000 UTC");
+  CHECK(precise_utc_text(INT64_MAX) == "9999-12-31 23:59:59.999 UTC");
 }
 
 }  // namespace chainring

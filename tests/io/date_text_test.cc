@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include "base/quantity.h"
+
 namespace chainring::io {
 namespace {
 

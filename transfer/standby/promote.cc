@@ -9,7 +9,6 @@
 #include "console/command_error.h"
 #include "console/interrupt.h"
 #include "console/print.h"
-#include "io/date_text.h"
 #include "io/entropy.h"
 #include "io/real_clock.h"
 #include "transfer/import_requests.h"
@@ -72,7 +71,7 @@ class Promotion {
     if (note_.phase == StandbyNote::Phase::loading) return "the standby has loaded only a part of a full copy";
     if (note_.phase == StandbyNote::Phase::applying) return "the standby has applied only a part of a large segment";
     if (!is_exact()) return "the standby needs a full copy";
-    return concat("the standby has the source's writes only up to ", io::utc_text(time_of_cut(note_.place.cut)));
+    return concat("the standby has the source's writes only up to ", utc_text(time_of_cut(note_.place.cut)));
   }
 
   // Waits until the follower has finished its file, and until `is_reached` holds.
@@ -142,7 +141,7 @@ class Promotion {
     if (note_.place.cut != 0) {
       const Millis since = time_of_cut(note_.place.cut - 1);  // a cut may begin early
       console::print_now(
-          concat("writes that the source has acknowledged since ", io::utc_text(since), " may be lost; that was ",
+          concat("writes that the source has acknowledged since ", utc_text(since), " may be lost; that was ",
                  duration_text(std::max<Millis>(io::read_clocks().wall - since, 0) * kMicrosPerMilli), " ago\n"));
       if (note_.is_unfinished() || !is_exact())
         console::print_now(concat("earlier writes may be lost too, because ", obstacle(), '\n'));

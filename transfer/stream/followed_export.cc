@@ -8,7 +8,6 @@
 #include "console/command_error.h"
 #include "console/interrupt.h"
 #include "console/print.h"
-#include "io/date_text.h"
 #include "io/real_clock.h"
 #include "transfer/input/followed_folder.h"
 #include "transfer/router_client.h"
@@ -72,7 +71,7 @@ class FollowedExport {
     if (link->needs_snapshot()) {
       if (Status stored = begin_period(*std::move(link)); !stored.ok()) return stored;
     } else {
-      console::print_now(concat("continuing from ", io::utc_text(time_of_cut(files_.place().cut)), '\n'));
+      console::print_now(concat("continuing from ", utc_text(time_of_cut(files_.place().cut)), '\n'));
       link_ = *std::move(link);
     }
     for (has_followed_ = true; interrupts_.wait(0);) {
@@ -104,7 +103,7 @@ class FollowedExport {
     if (segment.next > printed_cut_) {
       const Millis time = ChangeFiles::time_of(segment);
       for (const std::string& flush : segment.flushes) {
-        unprinted_.push_back(concat(io::utc_text(time), ": ", flush, "; import with --until ", time / kMillisPerSecond,
+        unprinted_.push_back(concat(utc_text(time), ": ", flush, "; import with --until ", time / kMillisPerSecond,
                                     " restores the keys from before it\n"));
       }
       printed_cut_ = segment.next;
@@ -145,7 +144,7 @@ class FollowedExport {
     const Millis earlier = end.id.empty() ? 0 : files_.began();
     if (!disk_fault_.ok() || !on_disk(files_.finish_base(link.place(), made_at)).ok()) return disk_fault_;
     confirm_backup(command_, spares_ ? &*spares_ : nullptr);
-    console::print_now(concat("stored a base of ", io::utc_text(files_.began()), "; following the changes\n"));
+    console::print_now(concat("stored a base of ", utc_text(files_.began()), "; following the changes\n"));
     if (!end.id.empty()) warn_of_gap(end, earlier);
     link_ = std::move(link);
     link_->acknowledge(files_.place().cut);
@@ -162,9 +161,9 @@ class FollowedExport {
                            began / kMillisPerSecond, " restores what it had before. For that, ", base_name(earlier),
                            " and ", changes_name(earlier), " stay until you delete them"));
     } else if (end.cut != 0 && end.cut < files_.place().cut) {
-      console::print_error(
-          "export", concat("warning: the cluster could not continue the stream, so no moment between ",
-                           io::utc_text(time_of_cut(end.cut)), " and ", io::utc_text(began), " can be restored"));
+      console::print_error("export",
+                           concat("warning: the cluster could not continue the stream, so no moment between ",
+                                  utc_text(time_of_cut(end.cut)), " and ", utc_text(began), " can be restored"));
     }
   }
 

@@ -59,12 +59,6 @@ struct LogsInStatus : LogsAsTold {
   LogEvents events{ring, book, told};
 };
 
-TEST_CASE("utc_text: has milliseconds, and takes any number") {
-  CHECK(utc_text(1'709'168'645'007) == "2024-02-29 01:04:05.007 UTC");
-  CHECK(utc_text(INT64_MIN) == "1970-01-01 00:00:00.000 UTC");
-  CHECK(utc_text(INT64_MAX) == "9999-12-31 23:59:59.999 UTC");
-}
-
 TEST_CASE("status_report: a load shows its progress, and advises no new node", "[loads-show-progress]") {
   LogsInStatus f;
   MemberId last = 4;
