@@ -13,7 +13,7 @@ import tarfile
 import tempfile
 import unittest
 
-from harness import BINARY, Cluster, wait_for
+from harness import BINARY, Cluster, RedisError, wait_for
 from log_files import ItemType, files_of, items_of, writers_in
 from raft_files import snapshot_index
 from released_record import HERE, answer, enter_own_network
@@ -36,6 +36,9 @@ class ReleasedFolder:
                 for command, reply in self.recorded["replies"][group]:
                     self.assertEqual(answer(client, command), reply, command[:4])
 
+    def before_writes(self, cluster):
+        """Checks what is particular to the archive. A standby has to be promoted here."""
+
     def start_and_restart(self):
         replies = self.recorded["replies"]
         with Cluster(*self.recorded["options"], port=self.recorded["port"],
@@ -44,6 +47,7 @@ class ReleasedFolder:
             status = cluster.status()
             self.assertEqual((status["cluster_id"], status["copies"]), (self.recorded["cluster_id"], 2))
             self.expect_replies(cluster, replies)
+            self.before_writes(cluster)
             with cluster.client() as client:
                 if "keys" not in replies:
                     self.assertEqual(client.call("KEYS", "data:*"), [])
@@ -191,6 +195,46 @@ class Release39f6e34UnshardedStop(SavedFolder, unittest.TestCase):
 
 class Release39f6e34UnshardedCrash(ReleasedFolder, unittest.TestCase):
     RELEASE = "39f6e34-unsharded-crash"
+
+
+class Release4804287Stop(SavedFolder, unittest.TestCase):
+    RELEASE = "4804287-stop"
+
+
+class Release4804287Crash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "4804287-crash"
+
+
+class Release4804287HomeStop(SavedFolder, unittest.TestCase):
+    RELEASE = "4804287-home-stop"
+
+
+class Release4804287HomeCrash(ReleasedFolder, unittest.TestCase):
+    RELEASE = "4804287-home-crash"
+
+    def before_writes(self, cluster):
+        self.assertEqual(cluster.status()["home"]["spread_kinds"], ["data:#"])
+
+
+class Release4804287AlwaysCrash(ReleasedFolder, unittest.TestCase):
+    """The power was cut right after the last write."""
+
+    RELEASE = "4804287-always-crash"
+
+    def before_writes(self, cluster):
+        wait_for("syncs", lambda: "writes wait for the disks" in cluster.command("status").stdout, 120, every=0.2)
+
+
+class Release4804287StandbyCrash(ReleasedFolder, unittest.TestCase):
+    """The standby has lost its source, and `last_token` is the last one that the source has granted."""
+
+    RELEASE = "4804287-standby-crash"
+
+    def before_writes(self, cluster):
+        with cluster.client() as client, self.assertRaisesRegex(RedisError, "READONLY"):
+            client.call("SET", "early", 1)
+        run = cluster.command("promote", "--force")
+        self.assertEqual(run.returncode, 0, run.stdout + run.stderr)
 
 
 if __name__ == "__main__":
