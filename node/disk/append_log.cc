@@ -18,7 +18,7 @@ constexpr size_t kCopiedBytesInService = size_t{8} << 10;
 constexpr size_t kCopiedBytesAtStart = size_t{512} << 10;
 constexpr size_t kCopiedBytesOfLearner = size_t{32} << 10;  // about what arrives in one turn
 // Parts of the limit on waiting bytes. Frequent syncs make these bytes show how slow the disk really is.
-constexpr uint64_t kSyncParts = 16, kCopyParts = 8, kBrakeParts = 4;
+constexpr uint64_t kSyncParts = 16, kCopyParts = 8, kBrakeParts = 4, kLearnedParts = 2;
 // While clients wait for each sync, copies must not make it long. Chains wait for first copies, but nobody for a pass.
 constexpr uint64_t kAwaitedFirstCopiesBytesMax = uint64_t{1} << 20, kAwaitedPassBytesMax = uint64_t{64} << 10;
 
@@ -33,6 +33,7 @@ AppendLog::AppendLog(const NodeView& view, Store& store, DiskBudget& budget, Log
 // ---- what the chains tell and ask
 
 void AppendLog::applied(const protocol::RecordHead& head, const RecordBody& body) {
+  if (is_last_log_ && writer_->unsynced_bytes() > waiting_max() / kLearnedParts) postpone_if_learned(head.slot);
   const LogPosition before = writer_->position();
   const uint64_t age = age_of(head, mark_.number);
   copier_->write_record(head, body, age);
@@ -49,6 +50,14 @@ void AppendLog::applied(const protocol::RecordHead& head, const RecordBody& body
   if (writer_->unflushed_bytes() < kBatchBytes) return;
   writer_->flush(time_);
   update_brakes();  // A short request can fill much of the log, as FLUSHALL does, and one turn runs many requests.
+}
+
+// [served-slots-first] In a barrier, this node may have stated that its log has the slot.
+void AppendLog::postpone_if_learned(Slot slot) {
+  const protocol::TableRange& range = view_.table.range(slot);
+  if (range.next_epoch != 0 || ring::contains(range.chain, view_.self) || !copier_->takes_records(slot)) return;
+  copier_->remove(slot);
+  if (store_.chains().has_whole(slot)) copier_->add(slot);
 }
 
 void AppendLog::arrived(Slot slot) {
@@ -126,10 +135,14 @@ void AppendLog::follow_table() {
 
 // A slot that begins empty arrives with a cluster map alone.
 void AppendLog::follow_slots() {
-  serves_slots_ = is_joining_ = is_learning_ = false;
+  serves_slots_ = is_joining_ = is_learning_ = is_last_log_ = false;
+  const auto has_other_log = [&](MemberId id) {
+    return id != view_.self && log_counts(log_status_of(view_.table.message().logs, id).state);
+  };
   for (const protocol::TableRange& range : view_.table.message().ranges) {
     const bool is_member = ring::contains(range.chain, view_.self);
     serves_slots_ = serves_slots_ || is_member;
+    is_last_log_ = is_last_log_ || (is_member && std::ranges::none_of(range.chain, has_other_log));
     is_joining_ = is_joining_ || (!is_member && range.goal.empty() && ring::contains(range.next_chain, view_.self));
     is_learning_ = is_learning_ || (!is_member && ring::contains(range.goal, view_.self));
     const bool begins_here = range.chain.empty() && ring::contains(range.next_chain, view_.self);
@@ -239,6 +252,8 @@ void AppendLog::begin() {
   has_begun_ = true;
   if (disk_ != nullptr) store_.chains().membership().repeat_statements();
   if (!is_wanted() || disk_ == nullptr) return;
+  if (view_.settings.text(Setting::appendfsync) == "always" && !should_be_complete())
+    log_.warning("appendfsync always takes effect only after chainring upgrade finish");
   change_to(should_be_complete() ? LogState::complete : LogState::counts);
   open();
   hold_records(awaits_syncs());

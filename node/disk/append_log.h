@@ -9,6 +9,10 @@
 // the map shows that. It holds records again only after two seconds without such a sync, so a slow disk costs one
 // pause.
 //
+// **[served-slots-first]** No head waits for the disk of a learner, so the records of learned slots can overrun it.
+// While this log is the only one that counts for some chain, it drops such a slot instead of falling behind, and copies
+// it again when the disk has time. The node joins that slot's chain only afterwards.
+//
 // While a log stands for sealed slots, the node neither rewrites nor removes it, even if appendonly is switched off.
 //
 // A pass [log-passes] begins when the log is twice as large as the latest copies of its slots, and has at least
@@ -162,6 +166,7 @@ class AppendLog final : private ChainLog {
   [[nodiscard]] bool has_room_for_copies() const;
   [[nodiscard]] bool has_settled_slots() const;
 
+  void postpone_if_learned(Slot slot);
   void advance();
   void begin();
   void check_state();
@@ -204,6 +209,7 @@ class AppendLog final : private ChainLog {
   bool serves_slots_ = false;
   bool is_joining_ = false;  // a barrier waits for slots that were loaded, or that begin empty
   bool is_learning_ = false;
+  bool is_last_log_ = false;         // no other member of one of its chains has a log that counts
   Micros waits_until_ = 0;           // for the next open(), or for the disk after close()
   LogPosition completes_at_ = 0;     // the log is complete when this is synced; 0: it is not about to be
   uint32_t complete_in_change_ = 0;  // the last report that has said `complete`

@@ -34,7 +34,7 @@ void LogCopier::write_position(Slot slot) {
 }
 
 void LogCopier::remove(Slot slot) {
-  if (is_logged_[slot] || is_open_[slot]) append_item(writer_.items(), LogItemType::left, slot);
+  if (takes_records(slot)) append_item(writer_.items(), LogItemType::left, slot);
   if (is_due_[slot]) end_work_on(slot);
   is_logged_[slot] = false;
   outdated_since_.erase(slot);

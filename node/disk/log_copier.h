@@ -49,6 +49,7 @@ class LogCopier {
   // Copies about `bytes_max` bytes, or less when the remaining slots are busy. Returns how many.
   size_t copy(size_t bytes_max, uint64_t marks);
 
+  [[nodiscard]] bool takes_records(Slot slot) const { return is_logged_[slot] || is_open_[slot]; }
   [[nodiscard]] bool has_work() const { return first_copies_left_ + pass_copies_left_ > 0; }
   [[nodiscard]] bool lacks_slots() const { return first_copies_left_ > 0; }
   [[nodiscard]] bool is_in_pass() const { return pass_copies_left_ > 0; }

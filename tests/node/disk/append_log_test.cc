@@ -226,6 +226,41 @@ TEST_CASE("AppendLog: what waits for the disk is limited, and the log is then wr
   CHECK(digests_after_power_cut(disk) == rig.digests());
 }
 
+TEST_CASE("AppendLog: the records of a learned slot do not cost a chain its last log", "[served-slots-first]") {
+  constexpr Slot kLearned = LogRig::kLastSlot + 1;
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.log.set_waiting_bytes_max(400'000);
+  rig.serve();
+  rig.write({"SET", LogRig::key(0), "served"});
+  rig.map.ranges.back().goal = {rig.view.self};
+  rig.apply_map();
+  const auto receive = [&](protocol::FrameType type, const auto& message) {
+    REQUIRE(rig.store.chains().on_frame(LogRig::kPeer, type, encode(message)).ok());
+  };
+  receive(protocol::FrameType::copy_part, protocol::CopyPart{kLearned, 1, 1});
+  receive(protocol::FrameType::copy_end, protocol::CopyEnd{kLearned, 1, 1, 1, {}});
+  rig.run_until([&] { return rig.has_learned(); });
+
+  rig.disk_works = false;
+  std::string reply;
+  const std::string ops = rig.execute(kLearned, {"SET", "learned", std::string(10'000, 'x')}, reply);
+  protocol::Record record;
+  record.slot = kLearned;
+  record.epoch = 1;
+  record.ops = ops;
+  for (record.sequence = 1; record.sequence <= 100; ++record.sequence, rig.turn())
+    receive(protocol::FrameType::records, protocol::Records{{record}, 0});
+  REQUIRE(rig.store.chains().applied(kLearned) == 100);
+  CHECK(rig.log.figures().times_behind == 0);
+  CHECK_FALSE(rig.has_learned());
+
+  rig.disk_works = true;
+  rig.run_until([&] { return rig.has_learned(); });
+  CHECK(rig.log.figures().times_behind == 0);
+  CHECK(digests_after_power_cut(disk) == rig.digests());
+}
+
 TEST_CASE("AppendLog: it brakes within the turn in which too much is written", "[log-brakes]") {
   testing::SimDisk disk;
   LogRig rig(disk);

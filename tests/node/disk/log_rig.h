@@ -116,16 +116,21 @@ class LogRig final : private AnswerSink {
   // Executes a write of the router, as the head.
   void write(const std::vector<std::string_view>& args) {
     const Slot slot = protocol::slot_of(args.at(args[0] == "BITOP" ? 2 : 1));
+    std::string reply;
+    const std::string ops = execute(slot, args, reply);
+    if (!ops.empty()) append(slot, ops, reply);
+  }
+  // Changes the database without a record, and returns the ops.
+  std::string execute(Slot slot, const std::vector<std::string_view>& args, std::string& reply) {
     engine::ExecContext context;
     context.now = view.key_time();
     context.random = &random;
     context.slot = slot;
     context.members_may_compute = true;
-    std::string reply;
     protocol::ReplyWriter writer(reply, protocol::RespVersion::resp2);
     engine::Ops ops;
     store.database()->execute(*protocol::find_command(args), args, context, writer, ops);
-    if (!ops.empty()) append(slot, ops.slots()[0].bytes, reply);
+    return ops.empty() ? std::string() : std::string(ops.slots()[0].bytes);
   }
   void append(Slot slot, std::string_view ops, std::string_view reply) {
     const uint64_t number = store.chains().applied(slot) + 1;
