@@ -59,6 +59,7 @@ void Following::step() {
     const node::Node* const node = hosts_.node(host);
     if (node == nullptr || node->store().database() == nullptr) continue;
     highest = std::max(highest, cut_number_of(*node));
+    if (node->lease().length() == 0) continue;  // only a lease tells a node the time of keys
     key_time = std::min(key_time, node->lease().wall(world_.local_now(host).mono));
   }
   before_[highest] = {world_.now(), key_time == INT64_MAX ? 0 : key_time};
