@@ -282,6 +282,7 @@ std::string locks_text(const StatusReport& report) {
 std::string settings_text(const StatusReport& report) {
   std::string out;
   for (const auto& one : report.settings) {
+    if (one.name == "standby-of") continue;  // a standby has a line of its own
     append_text(out, "setting of all processes: ", one.name, " = \"", printable(one.value),
                 "\", by CONFIG SET at a router. It overrides their files; CONFIG SET ", one.name,
                 " default removes it\n");

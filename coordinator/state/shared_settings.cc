@@ -21,6 +21,11 @@ Status add_settings(std::span<const std::string_view> pairs, SharedEntry& entry)
       return {ErrorCode::invalid_argument, concat("ERR the coordinators do not know the setting '", pairs[i], "'")};
     }
     std::string value(pairs[i + 1]);
+    if (value == kOwnValue && spec->id == Setting::standby_of) {  // [standby-shared]
+      return {ErrorCode::invalid_argument,
+              "ERR standby-of has no default, because the files may no longer say which site takes writes; use "
+              "`chainring promote` or `chainring demote`"};
+    }
     if (value != kOwnValue) {
       if (Status set = checked.set(spec->id, value); !set.ok()) {
         return {ErrorCode::invalid_argument, concat("ERR ", set.message())};

@@ -58,7 +58,9 @@ bool SettingOverrides::apply(const std::vector<protocol::SharedSetting>& shared,
       continue;
     }
     changed = true;
-    if (!known.is_implied) {
+    if (spec->id == Setting::standby_of) {
+      log.info(concat("standby-of is '", one.value, "' in the whole cluster"));
+    } else if (!known.is_implied) {
       log.info(concat(spec->name, " is '", one.value,
                       "' in the whole cluster, by CONFIG SET at a router; it overrides '", known.own,
                       "' here, until CONFIG SET ", spec->name, " ", kOwnValue));

@@ -5,7 +5,7 @@
 // the cluster. So a long transaction does not end the turn.
 //
 // **[standby-shared]** A follower makes the value of `standby-of` from a file cluster-wide, unless the leader already
-// has a value. A promotion leaves the empty one, so no file undoes it.
+// has a value. A promotion leaves the empty one, so no file undoes it. The leader refuses the value `default`.
 //
 // Thread-safety: one thread may use the object. Lifetime: `options` must outlive it.
 #pragma once

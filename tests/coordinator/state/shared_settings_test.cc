@@ -44,6 +44,13 @@ TEST_CASE("SharedSettings: values are set, replaced and taken back, and each cha
   CHECK(f.state.shared_revision() == before + 3);
 }
 
+TEST_CASE("SharedSettings: standby-of does not go back to the value of the files", "[standby-shared]") {
+  Settled f;
+  REQUIRE(f.set("CONFIG SET standby-of nobody") == "+OK\r\n");
+  CHECK(f.set("CONFIG SET standby-of default").starts_with("-ERR standby-of has no default"));
+  CHECK(f.shared().settings() == Pairs{{"standby-of", "nobody"}});
+}
+
 TEST_CASE("SharedSettings: a second CLIENT PAUSE makes the first no shorter and no weaker") {
   Settled f;
   f.set("CLIENT PAUSE 1000");
