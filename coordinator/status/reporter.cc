@@ -24,13 +24,15 @@ namespace {
 
 constexpr Millis kStoringBackupMax = 30 * kMillisPerSecond;
 
-// A backup that its router has sent counts as running until its client has stored it [backup-in-turns].
-void add_backups(const protocol::BackupNews& news, const BackupEntry& last, Millis now, StatusFacts& facts) {
+// A backup that its router has sent counts as running until its client has stored it [backup-in-turns]. An earlier
+// cluster version does not record that.
+void add_backups(const protocol::BackupNews& news, const State& state, Millis now, StatusFacts& facts) {
+  const BackupEntry& last = state.last_backup();
   if (last.event != 0)
     facts.last_backup = {last.time, std::max<Millis>(0, now - last.time), printable(last.router), last.scheduled_time};
   const protocol::BackupEvent& sent = news.ended;
-  facts.is_backup_running = news.is_running() || (sent.failure.empty() && sent.time > last.event &&
-                                                  std::abs(now - sent.time) < kStoringBackupMax);
+  const bool is_unstored = state.wire_version() >= kGrowthVersion && sent.failure.empty() && sent.time > last.event;
+  facts.is_backup_running = news.is_running() || (is_unstored && std::abs(now - sent.time) < kStoringBackupMax);
 }
 
 void slots_by_state(const RingState& ring, const StatusFacts& facts, MetricsWriter& out) {
@@ -321,7 +323,7 @@ StatusFacts Reporter::status_facts(Millis lock_time) const {
   facts.sees_redlock = redlock_.applies();
   if (const protocol::BackupEvent& last = peers_.backups().ended; !last.failure.empty())
     facts.failed_backup = {printable(last.router), std::max<Millis>(0, env_.now.wall - last.time)};
-  add_backups(peers_.backups(), state_.last_backup(), group_.clock().at(env_.now), facts);
+  add_backups(peers_.backups(), state_, group_.clock().at(env_.now), facts);
   facts.settings = state_.shared_settings().settings();
   const auto agreed = std::ranges::find(facts.settings, kEvictOnlyOfNodes, &protocol::SharedSetting::name);
   if (agreed != facts.settings.end()) {

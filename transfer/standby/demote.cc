@@ -80,6 +80,10 @@ Status demote(const DemoteCommand& command) {
   }
   console::print_now("closing the cluster for writes and locks; to undo that, run `chainring promote` here\n");
   const Result<uint64_t> end = stop_writes(cluster->router());
+  if (end.status().is(ErrorKind::other_refusal, ErrorKind::no_permission)) {
+    const Result<std::string> after = setting_at(cluster->router(), "standby-of");
+    if (after && after->empty()) return end.status();  // nothing was closed
+  }
   const Result<FollowerList> followers =
       end ? await_followers(cluster->router(), known->size(), *end, command.timeout * kMicrosPerSecond) : end.status();
   if (followers) {
