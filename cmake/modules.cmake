@@ -14,8 +14,8 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL Debug AND NOT CHAINRING_PROFILE)
   set(CHAINRING_OPTIONS_warm -O1)
   set(CHAINRING_OPTIONS_cold -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)  # it guesses wrong at this level
   set(CHAINRING_OPTIONS_test -O0 -DCATCH_CONFIG_FAST_COMPILE)
-  if(NOT CHAINRING_SANITIZE)  # The reports of sanitizers need all line numbers, and profiles those of hot units.
-    foreach(level warm cold test)
+  if(NOT CHAINRING_SANITIZE)  # Line numbers take a twentieth of the time. The reports of sanitizers need them.
+    foreach(level hottest hot warm cold test)
       list(APPEND CHAINRING_OPTIONS_${level} -g0)
     endforeach()
   endif()
@@ -23,7 +23,7 @@ endif()
 if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_SANITIZE AND NOT CHAINRING_PROFILE)
   # g++ then sees overflows that cannot happen, where a long std::string is moved.
   set(no_false_overflows -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
-  set(CHAINRING_OPTIONS_hottest --param=inline-unit-growth=120 ${no_false_overflows})
+  list(APPEND CHAINRING_OPTIONS_hottest --param=inline-unit-growth=120 ${no_false_overflows})
   if(CHAINRING_OPTIONS_warm)
     # These passes take a tenth of the time of a large unit. Without them, g++ sees the same overflows, and guesses
     # wrong about uninitialized values.

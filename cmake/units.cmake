@@ -55,7 +55,6 @@ chainring_unit(hot server/measured_process.cc)
 chainring_unit(cold client)
 chainring_unit(cold supervisor)
 chainring_unit(warm transfer)
-chainring_unit(warm transfer/stream transfer/standby)
 chainring_unit(cold cli)
 
 foreach(folder session node coordinator router releases)
