@@ -125,3 +125,5 @@ endforeach()
 chainring_test_needs("cluster: followed_export" EXTENDED)
 chainring_main_cases("cluster: standby" 10
   standby_test.Switch.test_a_planned_switch_loses_nothing_and_the_old_site_follows)
+chainring_main_cases("cluster: unsharded" 15 unsharded_test.Unsharded.test_only_the_command_switches_sharding
+  unsharded_test.Unsharded.test_a_cache_that_comes_after_the_growth_is_spread_too)
