@@ -20,11 +20,12 @@ return redis.call('INCR', KEYS[1])
 
 
 @contextlib.contextmanager
-def logged_cluster(program, workers=1, default_times=False, sharding="yes"):
+def logged_cluster(program, workers=1, default_times=False, sharding=None):
     options = ("--workers", workers)
     cluster = Supervisor(node_options=("--appendonly", "yes", *options), router_options=options, routers=2)
     cluster.options["c"] += ["--snapshot-entries", 200]  # so that a restarted coordinator can be sent a snapshot
-    cluster.options["c"] += ["--sharding", sharding]
+    if sharding:  # releases before 0.6.0 do not know the setting
+        cluster.options["c"] += ["--sharding", sharding]
     cluster.environment = {**os.environ, "CHAINRING_PEER_SECRET": "the secret of the upgraded cluster"}
     cluster.programs = dict.fromkeys(cluster.ports, program)
     if default_times:
