@@ -26,6 +26,12 @@ PATIENCE_SECONDS = 120
 DISK_BYTES = 1 << 30
 
 
+def family_of(pid):
+    """Each process comes after its children, because its death would make them save."""
+    children = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_bytes().split()
+    return [*(one for child in children for one in family_of(int(child))), pid]
+
+
 class LoggedCluster(Cluster):
     def __init__(self, nodes, *options, appendonly="yes", copies=3, coordinators=1, port=None):
         super().__init__("--nodes", nodes, "--copies", min(nodes, copies), "--coordinators", coordinators, "--lease-ms",
@@ -43,9 +49,8 @@ class LoggedCluster(Cluster):
     def cut_power(self):
         """Kills all processes at once."""
         if self.process.poll() is None:
-            pid = self.process.pid
-            os.kill(pid, signal.SIGSTOP)  # It goes last, because its death would make its children save.
-            kill_all([*map(int, pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_bytes().split()), pid])
+            os.kill(self.process.pid, signal.SIGSTOP)  # so that it starts no further child
+            kill_all(family_of(self.process.pid))
             self.process.wait()
 
     def leave_free(self, free_bytes):

@@ -41,21 +41,13 @@ def stop_without_leader(cluster):
     wait_for("the final saves", lambda: not any(map(alive, pids)), PATIENCE_SECONDS)
 
 
-def cut_power(cluster):
-    def family(pid):
-        with open(f"/proc/{pid}/task/{pid}/children", encoding="ascii") as children:
-            return [*(one for child in children.read().split() for one in family(int(child))), pid]
-
-    kill_all(family(cluster.process.pid))
-
-
 def crash(cluster):
     def marks():
         return [last_mark(path.read_bytes()) for path in files_of(cluster.folder)]
 
     wanted = max(marks()) + 2
     wait_for("all writes to be before the cut", lambda: min(marks()) >= wanted, PATIENCE_SECONDS, every=0.2)
-    cut_power(cluster)
+    cluster.cut_power()
 
 
 # The number of nodes, and further options of `up`. Without sharding, each node has one of the two copies.
@@ -68,7 +60,7 @@ ENDINGS = {"stop": (stop, SHARDED, "yes"), "crash": (crash, SHARDED, "yes"),
            "unsharded-stop": (stop, UNSHARDED, "yes"), "unsharded-crash": (crash, UNSHARDED, "yes"),
            "no-leader": (stop_without_leader, SHARDED, "yes"), "no-leader-no-log": (stop_without_leader, SHARDED, "no"),
            "home-stop": (stop, WITH_HOME, "yes"), "home-crash": (crash, WITH_HOME, "yes"),
-           "always-crash": (cut_power, WITH_SYNCS, "yes"), "standby-crash": (crash, STANDBY, "yes")}
+           "always-crash": (LoggedCluster.cut_power, WITH_SYNCS, "yes"), "standby-crash": (crash, STANDBY, "yes")}
 
 
 def record(cluster):

@@ -23,6 +23,7 @@ class ReleasedFolder:
     """The tests for every release. Each one works on a fresh copy of the archive of RELEASE."""
 
     RELEASE = None
+    PROBLEMS = []  # the kinds that the status has once the cluster has started
 
     def setUp(self):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="chainring-test-")))
@@ -43,7 +44,8 @@ class ReleasedFolder:
         replies = self.recorded["replies"]
         with Cluster(*self.recorded["options"], port=self.recorded["port"],
                      directory=str(self.folder / "cluster")) as cluster:
-            wait_for("a status without problems", lambda: cluster.status()["problems"] == [], 120, every=0.2)
+            wait_for(f"a status with the problems {self.PROBLEMS}",
+                     lambda: [one["kind"] for one in cluster.status()["problems"]] == self.PROBLEMS, 120, every=0.2)
             status = cluster.status()
             self.assertEqual((status["cluster_id"], status["copies"]), (self.recorded["cluster_id"], 2))
             self.expect_replies(cluster, replies)
@@ -229,6 +231,7 @@ class Release4804287StandbyCrash(ReleasedFolder, unittest.TestCase):
     """The standby has lost its source, and `last_token` is the last one that the source has granted."""
 
     RELEASE = "4804287-standby-crash"
+    PROBLEMS = ["standby_silent"]  # `up` runs no follower
 
     def before_writes(self, cluster):
         with cluster.client() as client, self.assertRaisesRegex(RedisError, "READONLY"):
