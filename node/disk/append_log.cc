@@ -33,7 +33,7 @@ AppendLog::AppendLog(const NodeView& view, Store& store, DiskBudget& budget, Log
 // ---- what the chains tell and ask
 
 void AppendLog::applied(const protocol::RecordHead& head, const RecordBody& body) {
-  if (is_last_log_ && writer_->unsynced_bytes() > waiting_max() / kLearnedParts) postpone_if_learned(head.slot);
+  if (is_learning_ && is_last_log_ && writer_->unsynced_bytes() > waiting_max() / kLearnedParts) postpone_if_learned(head.slot);
   const LogPosition before = writer_->position();
   const uint64_t age = age_of(head, mark_.number);
   copier_->write_record(head, body, age);
@@ -136,13 +136,10 @@ void AppendLog::follow_table() {
 // A slot that begins empty arrives with a cluster map alone.
 void AppendLog::follow_slots() {
   serves_slots_ = is_joining_ = is_learning_ = is_last_log_ = false;
-  const auto has_other_log = [&](MemberId id) {
-    return id != view_.self && log_counts(log_status_of(view_.table.message().logs, id).state);
-  };
   for (const protocol::TableRange& range : view_.table.message().ranges) {
     const bool is_member = ring::contains(range.chain, view_.self);
     serves_slots_ = serves_slots_ || is_member;
-    is_last_log_ = is_last_log_ || (is_member && std::ranges::none_of(range.chain, has_other_log));
+    is_last_log_ = is_last_log_ || (is_member && !chain_has_log(view_.table, range, view_.self));
     is_joining_ = is_joining_ || (!is_member && range.goal.empty() && ring::contains(range.next_chain, view_.self));
     is_learning_ = is_learning_ || (!is_member && ring::contains(range.goal, view_.self));
     const bool begins_here = range.chain.empty() && ring::contains(range.next_chain, view_.self);

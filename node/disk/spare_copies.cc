@@ -95,13 +95,15 @@ std::vector<CopyName> not_kept_back(const Inventory& inventory, const DiskSituat
 
 }  // namespace
 
-bool all_chains_have_logs(const ring::Table& table) {
-  const auto has_log = [&](MemberId id) {
-    return table.member(id)->state == protocol::MemberState::up &&
+bool chain_has_log(const ring::Table& table, const protocol::TableRange& range, MemberId except) {
+  return std::ranges::any_of(range.chain, [&](MemberId id) {
+    return id != except && table.member(id)->state == protocol::MemberState::up &&
            log_counts(log_status_of(table.message().logs, id).state);
-  };
-  return std::ranges::all_of(table.message().ranges,
-                             [&](const auto& range) { return std::ranges::any_of(range.chain, has_log); });
+  });
+}
+
+bool all_chains_have_logs(const ring::Table& table) {
+  return std::ranges::all_of(table.message().ranges, [&](const auto& range) { return chain_has_log(table, range); });
 }
 
 bool has_passing_copies(const Inventory& inventory, const DiskSituation& situation) {

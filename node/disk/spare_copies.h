@@ -23,7 +23,9 @@
 
 namespace chainring::node {
 
-// Whether each chain has a running member whose append-only log counts.
+// Whether the chain has a running member, other than `except`, whose append-only log counts.
+[[nodiscard]] bool chain_has_log(const ring::Table& table, const protocol::TableRange& range,
+                                 MemberId except = kNoMember);
 [[nodiscard]] bool all_chains_have_logs(const ring::Table& table);
 
 // Whether the node has copies that will make room in time.

@@ -65,6 +65,18 @@ TEST_CASE("Complete log: what is committed survives a power cut, and one sync ta
   CHECK(next.digests() == f.node.digests());
 }
 
+TEST_CASE("Complete log: a node warns that it has none before the end of an upgrade", "[always-agreed]") {
+  const ClusterVersion unfinished({}, kGrowthVersion - 1);
+  testing::SimDisk disk;
+  LogRig node(disk, 1, unfinished);
+  node.set(Setting::appendfsync, "always");
+  node.serve();
+  node.pass(7 * kSecond);
+  CHECK(node.log.report().state == LogState::counts);
+  CHECK(node.lines.warnings ==
+        std::vector<std::string>{"appendfsync always takes effect only after chainring upgrade finish"});
+}
+
 TEST_CASE("Complete log: is reported when the earlier records are synced, and waits until the map shows its end",
           "[always-agreed]") {
   SyncingLog f("everysec");

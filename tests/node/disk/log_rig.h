@@ -4,6 +4,7 @@
 #include "node/disk/append_log.h"
 #include "node/disk/disk_copies.h"
 #include "tests/node/scene.h"
+#include "tests/support/listed_log.h"
 #include "tests/support/sim_disk.h"
 
 namespace chainring::node::test {
@@ -14,8 +15,10 @@ class LogRig final : private AnswerSink {
   static constexpr Slot kLastSlot = 3;
   static constexpr MemberId kPeer = 99;  // serves all other slots
 
-  explicit LogRig(testing::SimDisk& on, MemberId id = 1)
-      : disk(on), background(std::make_shared<testing::SimBackgroundDisk>(on)), view(node_settings(), random, id) {
+  explicit LogRig(testing::SimDisk& on, MemberId id = 1, const ClusterVersion& version = kOwnVersion)
+      : disk(on),
+        background(std::make_shared<testing::SimBackgroundDisk>(on)),
+        view(node_settings(), random, id, version) {
     view.identity.cluster_id = kCluster;
     view.self = id;
     predecessor = id - 1;
@@ -175,7 +178,7 @@ class LogRig final : private AnswerSink {
   testing::SimDisk& disk;
   std::shared_ptr<testing::SimBackgroundDisk> background;
   SeededRandom random{7};
-  NullLog lines;
+  ListedLog lines;
   NodeView view;
   Store store{random};
   DiskBudget budget{view, store, background.get()};
