@@ -33,7 +33,8 @@ AppendLog::AppendLog(const NodeView& view, Store& store, DiskBudget& budget, Log
 // ---- what the chains tell and ask
 
 void AppendLog::applied(const protocol::RecordHead& head, const RecordBody& body) {
-  if (is_learning_ && is_last_log_ && writer_->unsynced_bytes() > waiting_max() / kLearnedParts) postpone_if_learned(head.slot);
+  if (is_learning_ && is_last_log_ && writer_->unsynced_bytes() > waiting_max() / kLearnedParts)
+    postpone_if_learned(head.slot);
   const LogPosition before = writer_->position();
   const uint64_t age = age_of(head, mark_.number);
   copier_->write_record(head, body, age);
