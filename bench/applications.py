@@ -84,11 +84,13 @@ class Bench(contextlib.ExitStack):
             # The earlier program has separate routers, because it may know no other layout.
             cluster = self.make_cluster(self.options.nodes, name != OURS, name in (OURS, SHARDED), program,
                                         memory_scale)
+            cluster.keep_logs()
             cluster.start(cluster.members)
             wait_for("the cluster", cluster.is_whole, every=0.1)
             self.sides.append(Side(name, cluster.role("router"), list(cluster.members.values())))
         for peer in self.peers:
-            replicas = Replicas(list(itertools.islice(self.unused_hosts, 3)), self.directory(), peer)
+            replicas = Replicas(list(itertools.islice(self.unused_hosts, 3)), self.directory(), peer,
+                                *servers.LOGGING)
             self.callback(replicas.end)
             replicas.start()
             self.sides.append(Side(peer.name, [replicas.entrance()], replicas.servers))
@@ -204,7 +206,7 @@ def report(bench: Bench, conditions: str) -> None:
         f"A ratio is Chainring's figure divided by the peer's, with its 95 % interval. Chainring has {options.nodes} "
         f"nodes, {routers}, and {'no' if options.no_rules else 'the default'} placement rules. {sharding}Hosts are "
         f"{options.delay_ms:g} ms apart, and a PING without load took {round_trip_ms:.2f} ms. Delaying and delivering "
-        f"the packets took up to {percent(max(delay_shares))} of the machine.")
+        f"the packets took up to {percent(max(delay_shares))} of the machine. All servers have `appendonly yes`.")
     delays = "*Delays* are the time from one finished job to the next, divided by half the time of that PING."
     print(with_legend("", f"{legend} {delays} {conditions}"), end="")
     if options.write:

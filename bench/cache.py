@@ -191,17 +191,19 @@ def summary_table(peers: Sequence[Peer], options: argparse.Namespace) -> tuple[s
             add(f"one copy of a small key{' with a TTL' if ttl else ''}, bytes", peer, ours,
                 bytes_per_key(peer, SUMMARY_KEYS, ttl)[0])
     real = real_values.by_kind()
+    hosts = Chainring(3, *servers.HOST_LAYOUT)
+    hosts.coordinators = 3
     for kind, title in (("mixed", "real values"), ("random", "values that do not compress")):
         values = cache_costs.Values(kind, real)
-        cache = cache_costs.full_cache(Chainring(3), values, options.cache_mb)
+        cache = cache_costs.full_cache(hosts, values, options.cache_mb)
         for peer in peers:
             add(f"three copies of a full cache of {title}, MB", peer, cache.whole / MB,
                 cache_costs.resident_with(peer, cache.keys, values) / MB)
     return (
         markdown(["resident memory of", "Chainring", "peer", "one process of the peer", "ratio"], rows),
         f"A small key has {KEY_BYTES} bytes and a value of {VALUE_BYTES} bytes, and there are {SUMMARY_KEYS:,} of "
-        f"them. A full cache has three nodes with a `maxmemory` of {options.cache_mb} MB each, a router and a "
-        f"coordinator. The peer holds the same keys once.")
+        f"them. A full cache has the nodes, routers and coordinators of three hosts, without sharding. Each node has a "
+        f"`maxmemory` of {options.cache_mb} MB. The peer holds the same keys once.")
 
 
 # Each function returns a table and its legend.

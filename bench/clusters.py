@@ -140,11 +140,37 @@ class Chainring:
         return bool(status) and status["reshard"]["state"] == "idle"
 
 
+class Hosts(Chainring):
+    """The nodes have the defaults of `chainring host`. The clients keep their own router, which no failure hits."""
+
+    def __init__(self, network, directory):
+        super().__init__(network, directory)
+        self.cluster.begin_unsharded()
+        self.cluster.put_routers_inside()
+        self.cluster.keep_logs()
+
+    def ways(self):
+        ways = super().ways()
+        del ways["router"]["servers"][1:]
+        return ways
+
+    def some_node(self, number):
+        """The head, whose failure costs most. A leader on its host is replaced first."""
+        head = self.cluster.members[self.cluster.status()["ranges"][0]["chain"][0]]
+        while (leader := self.leader()).host is head.host:
+            leader.kill(0)
+            wait_for("another leader", lambda: (self.cluster.status() or {}).get("leader", leader.name) != leader.name)
+            leader.start()
+            self.wait_until_whole()
+        return head
+
+
 class RedisCluster:
     spare = "m4"
     copies = 2
 
-    def __init__(self, network, directory, peer, node_timeout_ms):
+    def __init__(self, network, directory, peer, node_timeout_ms, *settings):
+        self.settings = settings
         self.name = f"{peer.name}, {node_timeout_ms / 1000:g} s"
         self.program = peer.program
         self.hosts, self.directory, self.timeout_ms = network.hosts, directory, node_timeout_ms
@@ -155,7 +181,7 @@ class RedisCluster:
 
     def server(self, name, host, port):
         return RedisNode(self.program, name, host, port, self.directory,
-                         "--cluster-enabled", "yes", "--cluster-node-timeout", str(self.timeout_ms))
+                         "--cluster-enabled", "yes", "--cluster-node-timeout", str(self.timeout_ms), *self.settings)
 
     def start(self):
         for server in (*self.masters, *self.replicas):

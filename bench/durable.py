@@ -68,7 +68,7 @@ def start_sides(stack: contextlib.ExitStack, peer: Peer, etcd: Etcd | None) -> t
         return stack.enter_context(Chainring(3, *servers.UNSHARDED).start(*settings))
 
     ours = cluster(*ALWAYS)
-    sides = {f"{OURS}, always": (SET, at(ours)), f"{OURS}, everysec": (SET, at(cluster(*persistence.LOGGING))),
+    sides = {f"{OURS}, always": (SET, at(ours)), f"{OURS}, everysec": (SET, at(cluster(*servers.LOGGING))),
              f"one {peer.name}, always": (SET, at(stack.enter_context(peer.start(*ALWAYS)))),
              f"{peer.name} with two such replicas and WAITAOF":
                  (SET_AND_WAIT, at(stack.enter_context(Replicated(Peer(peer.program), 2).start(*ALWAYS))))}

@@ -23,7 +23,7 @@ import changes
 import peers
 import results
 import summaries
-from clusters import SLOTS, Chainring, RedisCluster
+from clusters import SLOTS, Chainring, Hosts, RedisCluster
 from harness import RedisError, RedisServer
 from incidents import ALL, of_chainring, of_redis
 from loader import Loader
@@ -31,7 +31,7 @@ from manual import add_write_option, write_parts
 from network import Network
 from results import Record, Results
 from rounds import CHANGES, FAILURES, MOVES, plan, text_of
-from servers import Peer, conditions
+from servers import LOGGING, Peer, conditions
 
 HOSTS = 5
 CLIENTS = 4  # index of their host
@@ -99,17 +99,18 @@ class Bench:
             self.network.heal()
             system.end()
 
-    def make(self, system):
-        """A cluster that has not started; `system` is a rounds.System."""
+    def make(self, system, kind):
+        """A cluster that has not started; `system` is a rounds.System. Both sides write logs during failures."""
         if system.node_timeout_ms is None:
-            return Chainring(self.network, self.fresh_directory())
-        return RedisCluster(self.network, self.fresh_directory(), self.options.peer, system.node_timeout_ms)
+            return (Hosts if kind == FAILURES else Chainring)(self.network, self.fresh_directory())
+        return RedisCluster(self.network, self.fresh_directory(), self.options.peer, system.node_timeout_ms,
+                            *(LOGGING if kind == FAILURES else ()))
 
     def play_round(self, one):
         """Returns {kind: Results}."""
         self.found, self.troubles = {one.kind: Results()}, []
         for system in one.systems:
-            cluster = self.make(system)
+            cluster = self.make(system, one.kind)
             began, self.playing = time.monotonic(), "start"
             try:
                 if one.kind == FAILURES:

@@ -74,10 +74,10 @@ class Replicas:
 
     confirmation: list[tuple[Any, ...]] = [("WAIT", 2, 0)]
 
-    def __init__(self, hosts: list[Host], directory: str, peer: Peer) -> None:
+    def __init__(self, hosts: list[Host], directory: str, peer: Peer, *further: str) -> None:
         self.name = peer.name
         # The ballast is far more compressible than real data. Like a node, a replica loads its copy without a disk.
-        settings = ["--rdbcompression", "no", "--repl-diskless-load", "swapdb"]
+        settings = ["--rdbcompression", "no", "--repl-diskless-load", "swapdb", *further]
         follow = ["--replicaof", hosts[0].address, str(MASTER_PORT)]
         self.servers = [RedisNode(peer.program, host.name, host, MASTER_PORT, directory, *settings, *more)
                         for host, more in zip(hosts, ([], follow, follow))]

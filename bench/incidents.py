@@ -33,7 +33,8 @@ def cut(network, host, others=None):
 
 
 def of_node(name, node, begin, undo=lambda: None, **more):
-    return Incident(name, begin, undo, groups=lambda places: places_of(node, places), **more)
+    """Without sharding, CLUSTER SLOTS names only the head, but every node has all slots."""
+    return Incident(name, begin, undo, groups=lambda places: places_of(node, places) or ALL, **more)
 
 
 def peers_of(network, host):

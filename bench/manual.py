@@ -95,7 +95,7 @@ def beside(ours: str, peer: str, theirs: str, unit: str) -> list[str]:
 def overview_rows(page: str) -> Iterator[list[str]]:
     """The numbers in parentheses refer to the notes below the README's table."""
     for title, name, key, unit in (("writes lost in failovers", "losses", "acknowledged writes lost", ""),
-                                   ("pause when a node is killed", "pauses", "node killed", " ms")):
+                                   ("pause when a host is lost", "pauses", "host disconnected", " ms")):
         table = Table(page, name)
         row, peer = table.row(key), table.column(".*, 1 s")
         yield [title, *beside(row[f"{OURS}, router"], peer, row[peer], unit), "no (1)", table.release]

@@ -82,7 +82,7 @@ def measure(case: str, keys: int) -> Iterator[list[str]]:
         megabytes = max(CACHE_MB_MIN, keys * CACHE_BYTES_PER_KEY >> 20)
         settings, keys = servers.cache_settings(megabytes), (megabytes << 20) // VALUE_BYTES
     load = Load(keys=keys, value_bytes=VALUE_BYTES)
-    side = servers.Chainring(3, "--router-inside", "yes", *servers.UNSHARDED, scale=MEMORY_SCALE)
+    side = servers.Chainring(3, *servers.HOST_LAYOUT, scale=MEMORY_SCALE)
     with ThreadPoolExecutor(1) as pool, side.start(*settings) as server:
         fill(server, load)
         cpu_of_set = send(server, load, SET_SECONDS)["cpu"]

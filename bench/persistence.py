@@ -15,7 +15,7 @@ import servers
 import summaries
 from generator import CONSTANT_SET, Load, fill, send
 from manual import add_write_option, write_parts
-from servers import Chainring, Peer, Process, Replicated, Server
+from servers import LOGGING, Chainring, Peer, Process, Replicated, Server
 from slices import Figures
 from tables import Comparison
 
@@ -24,7 +24,6 @@ from shipped import enter_private_network
 
 COPIES = 3
 KEYS = 1_000_000
-LOGGING = ("--appendonly", "yes", "--appendfsync", "everysec")
 MIN_SIZE, NEVER = "auto-aof-rewrite-min-size", str(1 << 40)
 WRITE_SECONDS = 2
 QUIET_SECONDS = 2

@@ -24,6 +24,8 @@ from peers import VERSIONS, current  # noqa: E402
 from tables import OURS  # noqa: E402
 
 UNSHARDED = "--sharding", "no"
+HOST_LAYOUT = *UNSHARDED, "--router-inside", "yes"  # as under `chainring host`
+LOGGING = "--appendonly", "yes", "--appendfsync", "everysec"
 SHARDED = " with sharding"  # the end of the name of a side or a column
 
 

@@ -37,8 +37,8 @@ from commands import RATE_LIMITER
 from everyday import EVERYDAY
 from generator import Generator, Load, prepare
 from manual import add_write_option, write_parts
-from persistence import LOGGING, MIN_SIZE
-from servers import SHARDED, UNSHARDED, Chainring, Peer, Replicated, Server, Side
+from persistence import MIN_SIZE
+from servers import HOST_LAYOUT, LOGGING, SHARDED, Chainring, Peer, Replicated, Server, Side
 from slices import TOLERANCE, Rounds, alternate
 from tables import OURS, markdown, number, with_legend
 
@@ -102,7 +102,7 @@ def sides_of(layout: Layout, peers: Sequence[Peer], options: argparse.Namespace)
     """The earlier program has sharding and a separate router, because it may know no other layout."""
     ring = ("--io-uring", options.io_uring or "yes")
     inside = ("--router-inside", "yes") if layout.nodes > 1 else ()
-    host = (*inside, *UNSHARDED) if inside else ()
+    host = HOST_LAYOUT if inside else ()
     for name, program, router in ((OURS, BINARY, host), (TWIN, BINARY, host), (BEFORE, options.before, ())):
         if program:
             yield Chainring(layout.nodes, *ring, *router, name=name, program=program)

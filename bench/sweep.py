@@ -34,7 +34,7 @@ from collections.abc import Iterator, Mapping, Sequence
 import servers
 from manual import add_write_option, write_parts
 from nodes import Hosts
-from persistence import LOGGING, MIN_SIZE, NEVER
+from persistence import MIN_SIZE, NEVER
 from servers import Peer, Replicated
 from slices import Rounds, alternate
 from sweep_client import ALONE, PIPELINE, SPREAD, TLS, WAYS, Runner, Target, can_run, fill
@@ -75,7 +75,7 @@ class Result:
 @contextlib.contextmanager
 def started(peer: Peer, ways: Sequence[str], options: argparse.Namespace) -> Iterator[dict[str, Target]]:
     # Redis rewrites its log in a child process, whose CPU time would not count. So no side rewrites.
-    logging = *LOGGING, f"--{MIN_SIZE}", NEVER
+    logging = *servers.LOGGING, f"--{MIN_SIZE}", NEVER
     with contextlib.ExitStack() as stack:
         context, tls_options = None, []
         if TLS in ways:

@@ -281,6 +281,11 @@ class Cluster:
         for node in () if spreads_by_itself else self.role("node"):
             node.set_option("--auto-spread", "no")
 
+    def keep_logs(self):
+        """Call it before the first start."""
+        for node in self.role("node"):
+            node.set_option("--appendonly", "yes")
+
     def pairs(self):
         """The nodes that have a router inside."""
         return [member for member in self.members.values() if member.inner]
