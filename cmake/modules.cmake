@@ -82,7 +82,9 @@ function(chainring_add_source target level file)
   if(CHAINRING_HEADER_${level})
     set_property(SOURCE ${file} APPEND PROPERTY COMPILE_OPTIONS -include ${CHAINRING_HEADER_${level}})
     set_property(SOURCE ${file} APPEND PROPERTY OBJECT_DEPENDS ${CHAINRING_HEADER_${level}}.gch)
-    add_dependencies(${target} precompiled_${level})
+    if(NOT CMAKE_GENERATOR MATCHES Ninja)  # Ninja makes the header without compiling the target's empty source.
+      add_dependencies(${target} precompiled_${level})
+    endif()
   endif()
 endfunction()
 

@@ -9,7 +9,7 @@
 #   clockless        an extended test that only computes; .ci/run gives it the CPU time that the others leave idle
 #
 # Tests run side by side, those with the greatest COST first. Give a long test its approximate seconds as its COST.
-# `./dev test` gives ctest two places for each core. A test takes two of them, or one if it mostly waits.
+# `./dev test` gives ctest two places for each core. A test takes two of them, or one if it is tiny or mostly waits.
 
 # The tests work with version 2 of Catch2 (Debian 12) and with version 3 (Debian 13).
 if(Catch2_VERSION VERSION_LESS 3)
@@ -129,9 +129,13 @@ function(chainring_add_cases program prefix)
   if(CHAINRING_SANITIZE OR clockless IN_LIST labels)
     set(seconds_max ${CHAINRING_IDLE_TEST_SECONDS_MAX})
   endif()
+  set(places 2)
+  if(arg_TIER STREQUAL quick AND NOT CHAINRING_SANITIZE)  # ctest takes about as long to start such a case as it runs.
+    set(places 1)
+  endif()
   # A name that matches no case (CMake splits names at ';') must not pass for a test.
   catch_discover_tests(${program} TEST_PREFIX "${prefix}" TEST_SPEC ${arg_SPEC}
-    EXTRA_ARGS ${CHAINRING_FAIL_WITHOUT_CASES} PROPERTIES TIMEOUT ${seconds_max} PROCESSORS 2 ${arg_PROPERTIES})
+    EXTRA_ARGS ${CHAINRING_FAIL_WITHOUT_CASES} PROPERTIES TIMEOUT ${seconds_max} PROCESSORS ${places} ${arg_PROPERTIES})
 
   get_property(sources TARGET ${program} PROPERTY CHAINRING_SOURCES)
   list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/ REGEX "^[^/]")

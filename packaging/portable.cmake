@@ -12,7 +12,7 @@ list(TRANSFORM own_libraries REPLACE "(.+)" "$<TARGET_FILE:\\1>")
 add_executable(chainring_portable EXCLUDE_FROM_ALL)
 add_dependencies(chainring_portable chainring)
 chainring_link_hot_units_first(chainring_portable io)
-target_sources(chainring_portable PRIVATE $<TARGET_OBJECTS:chainring>)
+target_sources(chainring_portable PRIVATE $<TARGET_OBJECTS:chainring> $<TARGET_OBJECTS:chainring_allocator>)
 target_link_libraries(chainring_portable PRIVATE
   -Wl,--start-group ${own_libraries} ${static_libraries} ${ZSTD_LIBRARY} ${JEMALLOC} -Wl,--end-group chainring_lua)
 # tests/package/release_test.py reads in the map which libraries the linker took.

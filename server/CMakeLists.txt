@@ -8,11 +8,12 @@ chainring_embed(server kPageHtml dashboard/page.html dashboard/page.css dashboar
   dashboard/load.js dashboard/page.js)
 
 # The allocator of a program that links it. Sanitizers have their own.
-add_library(chainring_allocator INTERFACE)
+add_library(chainring_allocator OBJECT)
+target_link_libraries(chainring_allocator PUBLIC chainring_io)
 if(NOT CHAINRING_SANITIZE)
   find_library(JEMALLOC libjemalloc_pic.a REQUIRED)
-  target_sources(chainring_allocator INTERFACE allocator/allocator.cc allocator/large_pages.cc)
-  target_link_libraries(chainring_allocator INTERFACE chainring_io ${JEMALLOC} ${CMAKE_DL_LIBS})
+  target_sources(chainring_allocator PRIVATE allocator/allocator.cc allocator/large_pages.cc)
+  target_link_libraries(chainring_allocator PUBLIC ${JEMALLOC} ${CMAKE_DL_LIBS})
 else()
-  target_sources(chainring_allocator INTERFACE allocator/no_allocator.cc)
+  target_sources(chainring_allocator PRIVATE allocator/no_allocator.cc)
 endif()

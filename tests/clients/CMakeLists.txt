@@ -1,5 +1,4 @@
 # The client libraries and tools that people have, against real clusters.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 find_package(Boost 1.81 REQUIRED COMPONENTS json)
 pkg_check_modules(HIREDIS REQUIRED IMPORTED_TARGET hiredis)
 

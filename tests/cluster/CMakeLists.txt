@@ -1,6 +1,5 @@
 # Real processes. They start clusters of their own on free ports and in directories of their own. `shared` and `locks`
 # run the modules that they name.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name up shared coordinators failure secrets reshard moves recover routers upgrade long_elements cache memory
              locks stored_replies protected kept_keys compressed script_users workers expiry_hold restart moving_keys
              other_cluster recover_from_logs recover_users user_commands presence probes scaling info top advice

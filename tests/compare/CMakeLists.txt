@@ -1,5 +1,4 @@
 # Chainring beside redis-server: random sequences of commands, and recorded conversations.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_executable(engine_server)
 chainring_compile_together(engine_server cold SOURCES engine_server.cc)

@@ -1,4 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name needs lint_scripts long gate idle_time verdict)
   add_test(NAME "dev: ${name}" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
   chainring_test_needs("dev: ${name}")

@@ -1,4 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name stop deadline loss released export import restore replay sources streams serve_older
     power_cut bad_log log_format backup)
   add_test(NAME "disk: ${name}" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)

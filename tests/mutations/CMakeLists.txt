@@ -1,5 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
 # These tests only check that the mutations fit the code. ./dev mutate builds and tries them.
 add_test(NAME "mutations: fit the code" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/self_test.py)
 set_tests_properties("mutations: fit the code" PROPERTIES COST 15)

@@ -1,5 +1,4 @@
 # What an installation has beside the program, and installations on a bare Debian.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME "package: alarms" COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/alarms_test.py)
 set_tests_properties("package: alarms" PROPERTIES COST 60
   ENVIRONMENT "PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/cluster")

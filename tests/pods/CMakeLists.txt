@@ -1,5 +1,4 @@
 # Real processes in simulated pods. The scenes mostly wait, and take little CPU time.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # Further arguments select the tests of the file.
 function(chainring_pods_test name cost file)

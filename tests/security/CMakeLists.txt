@@ -1,5 +1,4 @@
 # Users and their rights on real processes. `users` runs the modules that it names.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(name users restarts)
   add_test(NAME "security: ${name}" COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.py)
 endforeach()

@@ -1,5 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
 set(TIDY_RULES
   layering decisions cycles world width length split-class readme pragma own-header-first heavy leftovers unbuilt
   own-paths skipped complaints quoted-lines status-names subfolder-cycles test-folder links named-files readme-names

@@ -1,6 +1,5 @@
 # Real processes on hosts that are network namespaces, under faults: every kind of incident once, where ./dev torture
 # goes on for hours. This seed has two nodes die before a change of the ring may leave chains of two.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(environment "CHAINRING_BINARY=$<TARGET_FILE:chainring>;JUDGE_BINARY=$<TARGET_FILE:judge_histories>")
 add_test(NAME "torture" COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run.sh --rounds 1 --seed 90337 --keys 5000)
 # It runs alone because it judges how long clients wait and which nodes lose their places, while its own clients already
