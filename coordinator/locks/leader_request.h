@@ -76,10 +76,11 @@ struct LeaderRequest {
   // REQUIRES: is_transaction().
   [[nodiscard]] const std::string& payload() const { return args_.front(); }
   [[nodiscard]] size_t bytes() const { return bytes_; }
-  // While it waits, with its places in the queue or in the lines of its locks.
+  // While it waits, with its places in the queue or in the lines of its locks. Like bytes(), it stays the same when the
+  // request is moved from, because the queue subtracts it after that.
   [[nodiscard]] size_t memory_bytes() const {
     constexpr size_t kBytesPerArgument = 128;
-    return 2 * (sizeof *this + bytes_) + args_.size() * kBytesPerArgument;
+    return 2 * (sizeof *this + bytes_) + argument_count_ * kBytesPerArgument;
   }
   [[nodiscard]] RequestDigest digest() const {
     return is_transaction() ? session::RawRequest{payload(), true}.digest() : session::digest_of(views_);
@@ -88,6 +89,7 @@ struct LeaderRequest {
  private:
   std::vector<std::string> args_;
   std::vector<std::string_view> views_;  // of args_, whose elements never move
+  size_t argument_count_ = args_.size();
   size_t bytes_ = 0;
 };
 

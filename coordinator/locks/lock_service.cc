@@ -120,6 +120,7 @@ LockService::Queue::iterator LockService::turn_away(Queue::iterator at, std::opt
   if (request.origin.waits) queued_waiters_.erase(request.waiter);
   queue_bytes_ -= request.bytes();
   queue_memory_bytes_ -= request.memory_bytes();
+  ASSERT(queue_.size() > 1 || queue_memory_bytes_ == 0, "an empty queue takes no memory");
   return queue_.erase(at);
 }
 

@@ -65,9 +65,8 @@ std::string_view costs_of_spreading() {
 std::string home_text(const HomeReport& home) {
   // Nodes do not report the size of a slot that has a negligible part of their data.
   const std::string size = home.bytes == 0 && home.spread_bytes > 0 ? "little data" : bytes_text(home.bytes);
-  std::string text =
-      concat("home: ", size, " with ", quantity_text(home.nodes.size(), "copy", "copies"),
-             home.nodes.empty() ? "" : " at ", printable(join_with(", ", home.nodes)), "\nspread: ");
+  std::string text = concat("home: ", size, " with ", quantity_text(home.nodes.size(), "copy", "copies"),
+                            home.nodes.empty() ? "" : " at ", printable(join_with(", ", home.nodes)), "\nspread: ");
   if (home.spread_rules == 0) text += "nothing";
   if (home.spread_rules > 0) {
     append_text(text, bytes_text(home.spread_bytes), " in ",

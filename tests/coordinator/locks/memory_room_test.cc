@@ -74,6 +74,18 @@ TEST_CASE("LockService: waiters and queued requests fit into the budget", "[stat
   CHECK(f.reply(f.wait("LOCK ACQUIRE lock:a late TTL 60000 WAIT 60000")) == "none");
 }
 
+TEST_CASE("LockService: waiters and walks that have ended leave nothing in the budget", "[state-fits]") {
+  LockFixture f;
+  f.memory_budget.in_flight = 100'000;
+  f.run("LOCK ACQUIRE lock:a w0 TTL 60000");
+  for (int holder = 0; holder < 300; ++holder) {
+    const uint64_t next = f.wait(concat("LOCK ACQUIRE lock:a w", holder + 1, " TTL 60000 WAIT 60000"));
+    REQUIRE(f.run(concat("LOCK RELEASE lock:a w", holder)) == ":1\r\n");
+    REQUIRE(f.reply(next) == granted(static_cast<uint64_t>(holder) + 2, 60000));
+    REQUIRE_THAT(f.run("LOCK LIST"), Catch::Contains("lock:a"));
+  }
+}
+
 TEST_CASE("ScriptSpace.memory_for: a library counts with its functions, and only what is new", "[state-fits]") {
   ScriptSpace space;
   ScriptsEntry entry;
