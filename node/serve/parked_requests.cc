@@ -86,7 +86,8 @@ Parked& ParkedRequests::add(const Request& request, Wait wait) {
   const auto [queue, is_new] = by_key_.try_emplace(key_of(request));
   if (is_new) queue->second = queues_.insert(queues_.end(), {queue->first, {}});
   Parked& parked = queue->second->requests.emplace_back(request, std::move(wait));
-  (cost(request) <= kBytesMax ? bytes_ : large_bytes_) += cost(request);
+  parked.cost = cost(request);
+  (parked.cost <= kBytesMax ? bytes_ : large_bytes_) += parked.cost;
   if (request.number != 0) writes_.insert(write_of(request));
   return parked;
 }
@@ -100,9 +101,9 @@ void ParkedRequests::abandon(ConnId link, std::span<const uint64_t> ids) {
 }
 
 void ParkedRequests::remove_first(Queue& queue) {
-  const Request& request = queue.requests.front().request;
-  (cost(request) <= kBytesMax ? bytes_ : large_bytes_) -= cost(request);
-  if (request.number != 0) writes_.erase(write_of(request));
+  const Parked& parked = queue.requests.front();
+  (parked.cost <= kBytesMax ? bytes_ : large_bytes_) -= parked.cost;
+  if (parked.request.number != 0) writes_.erase(write_of(parked.request));
   queue.requests.pop_front();
 }
 

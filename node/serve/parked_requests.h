@@ -29,6 +29,7 @@ struct Parked {
   OwnedRequest request;
   Wait wait;
   Peeks::Handle peek;
+  size_t cost = 0;  // the bytes that were counted when it came; its slots may change later
   bool executed = false;
 };
 
