@@ -206,9 +206,9 @@ void LinkBook::add_dead_link(Accuser by, MemberId whom, Micros since, Micros now
   if (by.is_router) {
     const size_t accusers = count_accusers(whom, now);
     if (of_accuser.troubled_hosts > accusers) return;  // the router itself is cut off
-    fault.is_clear = of_accuser.troubled_hosts < accusers;
     // The leader does not know where a router runs, so it may be on that other host [cut-off-router-named].
     const bool is_alone = of_accused.silent_routers == 1 && of_accused.silent_hosts <= 1;
+    fault.is_clear = !is_alone && of_accuser.troubled_hosts < accusers;
     if (is_alone && now - since < kLossyLinkStallsFor && is_other_host_in_trouble(whom, now)) return;
   } else {
     fault.from = static_cast<MemberId>(by.id);

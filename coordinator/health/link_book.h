@@ -11,6 +11,7 @@
 // accusation of a node, unless as many routers and hosts miss that node. Excluded hosts do not count. After kDoubtFor,
 // the status names the router in a problem `link_dead`. While another host has bad links to several hosts, a single
 // router has to accuse a node for 3 s. The router may run on that host, where lost packets stall one link at a time.
+// For the same reason, one router and one host together count as one router alone [second-copy].
 //
 // Volatile: the nodes keep their measurements, so a new leader has the evidence within a heartbeat. Pure: time is an
 // argument. Thread-safety: none; one owner. What the constructor takes is not owned and outlives it.

@@ -332,6 +332,13 @@ TEST_CASE("SickHosts: a second copy goes late, and never for one router alone", 
   CHECK(f.out_after(1) == Chain{2});
 }
 
+TEST_CASE("SickHosts: a router and one host do not cost a second copy, because they may be one", "[second-copy]") {
+  WitnessFixture f;
+  f.shorten({1, 3});
+  f.accused[2] = f.accused_by_router = {3};
+  CHECK(f.out_after(3 * kDoubtFor) == Chain{2});
+}
+
 TEST_CASE("SickHosts: the time for which a member was paused does not count against its link", "[second-copy]") {
   WitnessFixture f(2);
   f.accused[1] = {2};
