@@ -24,6 +24,7 @@ from generator import Generator, Load, prepare
 from manual import add_write_option, write_parts
 from servers import Peer, PeerServer, Process, Server
 from slices import Figures, Rounds, alternate
+from speed import LOGS
 from tables import markdown, number, with_legend
 
 from harness import Client, RedisError, free_base_port, wait_for  # servers.py has put it on the path
@@ -53,8 +54,7 @@ class Hosts(servers.Chainring):
     """Each node has a router inside. Only the `kinds` are spread, and clients connect at the head of the home."""
 
     def __init__(self, name: str, nodes: int, kinds: Sequence[str] = ()) -> None:
-        super().__init__(nodes, "--router-inside", "yes", "--routers", str(nodes), *servers.UNSHARDED,
-                         "--auto-spread", "no", name=name)
+        super().__init__(nodes, *servers.HOST_LAYOUT, "--routers", str(nodes), "--auto-spread", "no", name=name)
         self.kinds = kinds
 
     @contextlib.contextmanager
@@ -151,13 +151,13 @@ def home_table(loads: Sequence[str], peer: Peer, options: argparse.Namespace) ->
                                       program=os.path.abspath(options.before)))
         pairs |= {BEFORE: (BEFORE, peer.name), "spread, over the earlier program": (SPREAD, BEFORE)}
     rows = []
-    with servers.running([*ours, servers.Replicated(peer, COPIES - 1)]) as started:
+    with servers.running([*ours, servers.Replicated(peer, COPIES - 1)], *LOGS) as started:
         for name in loads:
             rounds = measure(name, {side: {"": server} for side, server in started.items()}, options.seconds)
             rows.append([EVERYDAY[name][0], *(str(rounds.ratio("cpu", *pair)) for pair in pairs.values())])
     return (markdown(["load", *pairs], rows),
             f"A figure is the CPU time of all processes, divided by that of {peer.name} with two replicas and "
-            "`WAIT 2`.")
+            "`WAIT 2`. All servers have `appendonly yes`.")
 
 
 def spread_table(loads: Sequence[str], peer: Peer, options: argparse.Namespace) -> tuple[str, str]:
