@@ -63,7 +63,7 @@ void MapFile::work() {
   if (stuck.ok()) return;
   log_.warning(concat("the cluster map could not be read or written: ", stuck.message()));
   fiber_.cancel();
-  has_read_ = true;
+  found_.is_unread = false;
 }
 
 void MapFile::close(Micros deadline) {
@@ -73,7 +73,7 @@ void MapFile::close(Micros deadline) {
 }
 
 void MapFile::plan() {
-  if (!has_read_) return fiber_.start([this] { read_files(); });
+  if (found_.is_unread) return fiber_.start([this] { read_files(); });
   if (view_.table.version() != 0 && !std::exchange(has_warned_, true)) warn_of_other_clusters();
   if (view_.now.mono >= next_listing_at_ && closes_by_ == 0) {
     next_listing_at_ = view_.now.mono + kWriteEvery;
@@ -204,7 +204,7 @@ void MapFile::read_files() {
     }
     note_files(*present);
   }
-  has_read_ = true;
+  found_.is_unread = false;
   if (stored_.empty()) return;
   const StoredMap& last = std::ranges::max_element(stored_, {}, serial_of_file)->second;
   serial_ = last.serial + 1;

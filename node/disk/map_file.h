@@ -29,7 +29,9 @@ class MapFile {
 
   // `found` is set to what the directory has. `disk` may be null.
   MapFile(const NodeView& view, FoundOnDisk& found, Log& log, BackgroundDisk* disk)
-      : view_(view), found_(found), log_(log), disk_(disk), fiber_(view, disk), has_read_(disk == nullptr) {}
+      : view_(view), found_(found), log_(log), disk_(disk), fiber_(view, disk) {
+    found.is_unread = disk != nullptr;
+  }
   ~MapFile() { fiber_.cancel(); }
   MapFile(const MapFile&) = delete;
   MapFile& operator=(const MapFile&) = delete;
@@ -49,7 +51,7 @@ class MapFile {
   // Whether a move of keys is being prepared, and the file does not show that yet [move-on-disk].
   [[nodiscard]] bool lacks_move() const;
   // Whether add_to() reports the files of the directory.
-  [[nodiscard]] bool has_read() const { return has_read_; }
+  [[nodiscard]] bool has_read() const { return !found_.is_unread; }
   void add_to(protocol::DiskReport& report) const;
   [[nodiscard]] std::vector<protocol::ClusterFiles> other_clusters() const;
   [[nodiscard]] const protocol::FormerUsers& former_users() const { return former_users_; }
@@ -82,7 +84,6 @@ class MapFile {
   BackgroundDisk* const disk_;
   DiskFiber fiber_;
   protocol::FormerUsers former_users_;
-  bool has_read_;
   Status misfit_;
   bool is_refused_ = false;
   bool is_final_ = false;

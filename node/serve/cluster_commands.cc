@@ -85,6 +85,10 @@ void ClusterCommands::follow_table() {
 void ClusterCommands::answer_ring_table(const session::ClientRequest& request) {
   if (request.args.size() > 3)
     return clients_.complete(request.ticket, protocol::error_reply(protocol::errors::kSyntax));
+  if (view_.table.version() == 0 && view_.on_disk.is_unread) {
+    return clients_.complete(request.ticket,
+                             protocol::error_reply("LOADING this node is still reading its directory; try again"));
+  }
   protocol::TableStatement statement =
       table_statement(view_, clients_.users().list(), request.args.size() == 3 ? request.args[2] : std::string_view(),
                       store_.has_keys());

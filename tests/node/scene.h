@@ -54,7 +54,8 @@ struct Frame {
 class Scene {
  public:
   Scene() : Scene(node_settings()) {}
-  explicit Scene(const Settings& settings) : node(settings, net, random, log) {
+  explicit Scene(const Settings& settings, session::RoleFacts facts = {})
+      : node(settings, net, random, log, std::move(facts)) {
     REQUIRE(node.start(now).ok());
     turn();
     coordinator = net.dials().back().conn;

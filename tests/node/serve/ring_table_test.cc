@@ -1,6 +1,7 @@
 // What a node tells for a recovery, and to whom [users-recovered].
 #include "peer/statement_proof.h"
 #include "tests/node/scene.h"
+#include "tests/support/sim_disk.h"
 
 #include <catch2/catch.hpp>
 
@@ -21,6 +22,19 @@ TEST_CASE("Node: RING TABLE is signed while there are no users, and then refused
   scene.send(scene.coordinator, protocol::FrameType::users, protocol::UserList{5, 0, {"user app off"}});
   scene.settle();
   CHECK(scene.say(client, "RING TABLE") == protocol::error_reply(peer::kOnlyBuiltInRecovers));
+}
+
+TEST_CASE("Node: RING TABLE does not deny a map before the directory is read", "[map-on-disk]") {
+  testing::SimDisk disk;
+  const auto background = std::make_shared<testing::SimBackgroundDisk>(disk);
+  session::RoleFacts facts;
+  facts.disk = background;
+  Scene scene(node_settings(), std::move(facts));
+  const ConnId client = scene.client();
+  CHECK(scene.say(client, "RING TABLE").starts_with("-LOADING"));
+  background->run();
+  scene.turn();
+  CHECK(scene.say(client, "RING TABLE").starts_with("$"));
 }
 
 }  // namespace
