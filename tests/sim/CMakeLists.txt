@@ -184,6 +184,7 @@ foreach(RUN "unsharded --seeds 8" "unsharded --router-inside --first 9 --seeds 6
     "switches --power --always --episode cut --nodes 3" "follower --seeds 8" "follower --calm --seeds 2"
     "unsharded --power --always --seed 821149853"  # a learned slot has overrun the last log of a chain
     "zones --router-inside --seed 821149851"  # a node and the router inside it have counted as two accusers
+    "users --unsharded --router-inside --seed 821149857"  # a client connects while a replaced node's router drains
     "follower --seed 821149900"  # a key expires while its head is paused, and another node has no lease yet
     "follower --failure --seeds 2" "follower --switches --unsharded --seeds 2")
   separate_arguments(OPTIONS UNIX_COMMAND "--${RUN}")

@@ -165,6 +165,15 @@ bool may_be_evicted(const std::string& key, const Shape& shape) {
          (shape.evictable_prefixes.empty() || std::ranges::any_of(shape.evictable_prefixes, matches));
 }
 
+// With more nodes than a chain has, a home of this size is spread by itself [spread-again].
+bool holds_enough_to_spread(const node::Node& node) {
+  constexpr uint64_t kBytes = 4 << 20, kPartsOfLimit = 16;
+  const engine::Database* const database = node.store().database();
+  const uint64_t limit = node.store().memory.max();
+  return database != nullptr &&
+         database->memory_bytes() >= std::min(kBytes, limit == 0 ? kBytes : limit / kPartsOfLimit);
+}
+
 // The stricter checks of an unsharded cluster end here, also for the pipelines that are in flight.
 void note_first_spreading(Notebook& notebook) {
   notebook.sharding = Sharding::sometimes;
@@ -288,6 +297,8 @@ void Cluster::violate(std::string what) {
 }
 
 void Cluster::note_map(const node::Node& node) {
+  if (notebook_.sharding == Sharding::never && hosts_.shape().nodes > 3)
+    has_had_large_home_ = has_had_large_home_ || holds_enough_to_spread(node);
   const protocol::TableMessage& map = node.table().message();
   if (map.version <= notebook_.newest_map) return;
   notebook_.newest_map = map.version;
@@ -302,8 +313,8 @@ void Cluster::note_map(const node::Node& node) {
   const protocol::Placement& placement = node.table().placement();
   if (std::exchange(has_home_, placement.has_home()) != has_home_) ++switches_;
   if (notebook_.sharding != Sharding::never || placement.is_unsharded()) return;
-  if (hosts_.the_operator() == nullptr || !hosts_.the_operator()->has_allowed_spreading())
-    violate("the keys are spread, although the operator has neither switched nor let the cluster grow");
+  if (!has_had_large_home_ && (hosts_.the_operator() == nullptr || !hosts_.the_operator()->has_allowed_spreading()))
+    violate("few keys are spread, although the operator has neither switched nor let the cluster grow");
   note_first_spreading(notebook_);
 }
 

@@ -56,12 +56,12 @@ Revocations::Revocations(Cluster& cluster)
     after_turn_(host);
     if (!hosts_.is_node(host)) return;
     note_writes(host, false);
-    // A node that has been replaced closes its clients. Its process lives on while the router in it drains.
-    if (cluster_.is_leaving_replaced(host) && replaced_.insert(host).second) note_death(host);
+    // A node that has been replaced closes its clients. Its process lives on while the router in it drains. That router
+    // still accepts clients, and may close them in any of its turns.
+    if (cluster_.is_leaving_replaced(host)) note_death(host);
   };
   world_.before_kill = [this](HostId host) {
     before_kill_(host);
-    replaced_.erase(host);
     note_death(host);
   };
 }

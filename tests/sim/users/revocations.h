@@ -6,7 +6,6 @@
 #pragma once
 
 #include <deque>
-#include <set>
 
 #include "tests/sim/cluster.h"
 #include "tests/sim/users/limited_client.h"
@@ -44,7 +43,6 @@ class Revocations {
   World& world_;
   Hosts& hosts_;
   const std::function<void(HostId)> after_turn_, before_kill_;  // the cluster's own
-  std::set<HostId> replaced_;                                   // nodes whose processes have not exited yet
   RightsHistory history_;
   std::deque<Account> accounts_;
   std::vector<HostId> own_hosts_;
