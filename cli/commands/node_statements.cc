@@ -1,7 +1,9 @@
 #include "cli/commands/node_statements.h"
 
 #include <algorithm>
+#include <chrono>
 #include <ranges>
+#include <thread>
 
 #include "base/host_port.h"
 #include "base/settings/shown_value.h"
@@ -10,6 +12,7 @@
 #include "client/redis_client.h"
 #include "console/command_error.h"
 #include "console/print.h"
+#include "io/real_clock.h"
 #include "protocol/wire/frame.h"
 #include "protocol/wire/messages.h"
 
@@ -17,6 +20,16 @@ namespace chainring::cli {
 namespace {
 
 constexpr Millis kStatementTimeout = 5000;
+constexpr std::chrono::milliseconds kAskAgainAfter{50};
+
+// A node that has just started needs a moment to read its map.
+Result<client::RedisReply> ask_for_statement(const client::RedisEndpoint& node) {
+  const Micros until = io::read_mono() + kStatementTimeout * kMicrosPerMilli;
+  for (;; std::this_thread::sleep_for(kAskAgainAfter)) {
+    Result<client::RedisReply> answer = client::ask_once(node, {"RING", "TABLE"}, kStatementTimeout);
+    if (answer || !answer.status().is(ErrorKind::loading) || io::read_mono() >= until) return answer;
+  }
+}
 
 // Adds the other workers of the node that has given this statement. The workers of a node have consecutive ports.
 void add_workers(Settings::NamedAddress at, std::string_view bytes, std::vector<Settings::NamedAddress>& nodes) {
@@ -53,11 +66,15 @@ Result<NodeStatements> NodeStatements::ask(std::vector<Settings::NamedAddress> n
   for (size_t next = 0; next < nodes.size();) {
     const Settings::NamedAddress at = nodes[next++];  // a copy, because the list grows
     const std::string where = host_port(at.host, at.port);
-    const auto answer = client::ask_once(login.at(at.host, at.port), {"RING", "TABLE"}, kStatementTimeout);
+    const auto answer = ask_for_statement(login.at(at.host, at.port));
     if (answer) {
       all.answers_.push_back({login.at(at.host, at.port), answer->text});
       all.note_clusters(answer->text);
       add_workers(at, answer->text, nodes);
+    } else if (answer.status().is(ErrorKind::loading)) {
+      return Status{ErrorCode::unavailable,
+                    concat("node at ", where, " has not read its directory yet, and may have the newest map. Nothing ",
+                           "was changed. Try again, or stop that node if its disk has failed")};
     } else if (answer.status().is(ErrorKind::no_permission)) {
       return Status{ErrorCode::permission_denied, concat("node at ", where, ": ", answer.status().message())};
     } else if (answer.status().is(ErrorKind::no_auth, ErrorKind::wrong_password)) {

@@ -63,7 +63,7 @@ void MapFile::work() {
   if (stuck.ok()) return;
   log_.warning(concat("the cluster map could not be read or written: ", stuck.message()));
   fiber_.cancel();
-  found_.is_unread = false;
+  has_given_up_ = true;
 }
 
 void MapFile::close(Micros deadline) {
@@ -73,7 +73,7 @@ void MapFile::close(Micros deadline) {
 }
 
 void MapFile::plan() {
-  if (found_.is_unread) return fiber_.start([this] { read_files(); });
+  if (!has_read()) return fiber_.start([this] { read_files(); });
   if (view_.table.version() != 0 && !std::exchange(has_warned_, true)) warn_of_other_clusters();
   if (view_.now.mono >= next_listing_at_ && closes_by_ == 0) {
     next_listing_at_ = view_.now.mono + kWriteEvery;

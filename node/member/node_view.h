@@ -25,7 +25,7 @@ namespace chainring::node {
 struct FoundOnDisk {
   std::vector<protocol::TableStatement> maps;  // the first is of the cluster that the node has belonged to last
   std::vector<protocol::ClusterFiles> files;
-  bool is_unread = false;  // the node has just started, so the directory may have more
+  bool is_unread = false;  // the node has just started or its disk has stalled, so the directory may have more
 };
 
 struct NodeView {

@@ -3,6 +3,7 @@
 [next-generation]"""
 
 import contextlib
+import fcntl
 import glob
 import os
 import shutil
@@ -212,6 +213,28 @@ class LostCoordinators(unittest.TestCase):
                 self.assertEqual(run.wait(60), 0, run.stdout.read())
             wait_for("all slots to be served", lambda: served(cluster))
             self.assertEqual(read_all(cluster), [f"v{i}".encode() for i in range(KEYS)])
+
+    def test_a_node_that_still_reads_its_directory_is_not_passed_over(self):
+        with Cluster(*OPTIONS) as cluster, Coordinators(cluster, "--founding", "recover") as new:
+            self.lose_coordinators(cluster)
+            for name in COORDINATORS:
+                new.start(name, os.path.join(cluster.directory, f"new-{name}"))
+            os.kill(cluster.pid("n3"), signal.SIGKILL)
+            directory = os.path.join(cluster.directory, "stalled")
+            os.mkdir(directory)
+            held = self.enterContext(open(os.path.join(directory, "n3-1.map"), "wb"))
+            fcntl.fcntl(held, fcntl.F_SETSIG, signal.SIGURG)  # which is ignored, unlike SIGIO
+            fcntl.fcntl(held, fcntl.F_SETLEASE, fcntl.F_WRLCK)  # others now wait to open it, as on a stalled disk
+            port = cluster.endpoints()["n3"][1]
+            wait_for("n3 to end", lambda: not alive(cluster.pid("n3")))
+            new.processes.append(subprocess.Popen(
+                [BINARY, "node", "--name", "n3", "--port", str(port), "--http-port", "none", "--dir", directory,
+                 "--coordinators", address(cluster, "c1"), "--logfile", f"{directory}.log"],
+                env=cluster.peer_environment()))
+            refusal = f"node at 127.0.0.1:{port} has not read its directory yet"
+            wait_for("the refusal", lambda: refusal in self.recover(cluster).stderr)
+            held.close()
+            self.assertIn("generation 2 starts from", self.recover_when_leases_are_over(cluster, stdin="no\n").stdout)
 
     def test_all_old_coordinators_come_back_to_nodes_of_the_next_generation(self):
         with Cluster(*OPTIONS) as cluster, Coordinators(cluster, "--founding", "recover") as others:

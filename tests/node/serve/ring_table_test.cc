@@ -32,9 +32,15 @@ TEST_CASE("Node: RING TABLE does not deny a map before the directory is read", "
   Scene scene(node_settings(), std::move(facts));
   const ConnId client = scene.client();
   CHECK(scene.say(client, "RING TABLE").starts_with("-LOADING"));
-  background->run();
-  scene.turn();
-  CHECK(scene.say(client, "RING TABLE").starts_with("$"));
+  SECTION("the disk answers") {
+    background->run();
+    scene.turn();
+    CHECK(scene.say(client, "RING TABLE").starts_with("$"));
+  }
+  SECTION("the node gives up waiting for the disk") {
+    scene.advance(61 * kMicrosPerSecond);
+    CHECK(scene.say(client, "RING TABLE").starts_with("-LOADING"));
+  }
 }
 
 }  // namespace
