@@ -65,7 +65,7 @@ def start_sides(stack: contextlib.ExitStack, peer: Peer, etcd: Etcd | None) -> t
         return lambda: server.port
 
     def cluster(*settings: str) -> Server:
-        return stack.enter_context(Chainring(3, *servers.UNSHARDED).start(*settings))
+        return stack.enter_context(Chainring(3, *servers.HOST_LAYOUT).start(*settings))
 
     ours = cluster(*ALWAYS)
     sides = {f"{OURS}, always": (SET, at(ours)), f"{OURS}, everysec": (SET, at(cluster(*servers.LOGGING))),

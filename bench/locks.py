@@ -173,7 +173,7 @@ def compare(peer: Peer | None, etcd: Etcd | None, options: argparse.Namespace) -
         return
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(ShippedCluster(*servers.HOST_LAYOUT, *servers.LOGGING, port=options.port))
-        ours = Side("Chainring", lock_load.OWN, constant(cluster.port), sorted(set(cluster.pids())))
+        ours = Side("Chainring", lock_load.OWN, constant(cluster.port), cluster.pids())
         peers = start_peers(stack, peer, etcd, options.port) if parts != [guarded] else []
         for part in parts:
             part(ours, peers, options)

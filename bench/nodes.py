@@ -22,9 +22,9 @@ import servers
 from everyday import EVERYDAY
 from generator import Generator, Load, prepare
 from manual import add_write_option, write_parts
+from persistence import LOGS
 from servers import Peer, PeerServer, Process, Server
 from slices import Figures, Rounds, alternate
-from speed import LOGS
 from tables import markdown, number, with_legend
 
 from harness import Client, RedisError, free_base_port, wait_for  # servers.py has put it on the path

@@ -25,6 +25,7 @@ from shipped import enter_private_network
 COPIES = 3
 KEYS = 1_000_000
 MIN_SIZE, NEVER = "auto-aof-rewrite-min-size", str(1 << 40)
+LOGS = *LOGGING, f"--{MIN_SIZE}", str(512 << 20)  # Rewrites limit the disk space, but fall into few slices.
 WRITE_SECONDS = 2
 QUIET_SECONDS = 2
 LONG_SECONDS = 600

@@ -98,7 +98,7 @@ class Chainring(Side):
         with cluster:
             nodes = [Process(port, cluster.pid(name))
                      for name, (role, port) in cluster.endpoints().items() if role == "node"]
-            others = sorted(set(cluster.pids()) - {node.pid for node in nodes})  # A router may run inside a node.
+            others = sorted(set(cluster.pids()) - {node.pid for node in nodes})
             yield Server(nodes[0].port if self.nodes == 1 else cluster.port, nodes, others)
 
 

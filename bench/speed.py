@@ -37,8 +37,8 @@ from commands import RATE_LIMITER
 from everyday import EVERYDAY
 from generator import Generator, Load, prepare
 from manual import add_write_option, write_parts
-from persistence import MIN_SIZE
-from servers import HOST_LAYOUT, LOGGING, SHARDED, Chainring, Peer, Replicated, Server, Side
+from persistence import LOGS
+from servers import HOST_LAYOUT, SHARDED, Chainring, Peer, Replicated, Server, Side
 from slices import TOLERANCE, Rounds, alternate
 from tables import OURS, markdown, number, with_legend
 
@@ -48,7 +48,6 @@ from shipped import enter_private_network
 TWIN, BEFORE, NO_URING = "the same program", "the earlier program", " without io_uring"
 APART = " with sharding and a separate router"
 SECONDS_MIN, SECONDS_PER_ROW = 210, 15
-LOGS = *LOGGING, f"--{MIN_SIZE}", str(512 << 20)  # Rewrites limit the disk space, but fall into few slices.
 
 
 @dataclasses.dataclass(frozen=True)

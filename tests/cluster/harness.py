@@ -275,7 +275,8 @@ class Cluster:
                         lambda: self.pid(name) != before and alive(self.pid(name)) and self.pid(name), 15)
 
     def pids(self):
-        return [self.pid(name) for name in self.endpoints()]
+        """A node with a router inside is listed once."""
+        return list(dict.fromkeys(map(self.pid, self.endpoints())))
 
     def peer_environment(self):
         """The environment for a process that is started by hand and joins this cluster."""
