@@ -166,12 +166,9 @@ bool may_be_evicted(const std::string& key, const Shape& shape) {
 }
 
 // With more nodes than a chain has, a home of this size is spread by itself [spread-again].
-bool holds_enough_to_spread(const node::Node& node) {
+bool is_worth_spreading(uint64_t bytes, uint64_t maxmemory) {
   constexpr uint64_t kBytes = 4 << 20, kPartsOfLimit = 16;
-  const engine::Database* const database = node.store().database();
-  const uint64_t limit = node.store().memory.max();
-  return database != nullptr &&
-         database->memory_bytes() >= std::min(kBytes, limit == 0 ? kBytes : limit / kPartsOfLimit);
+  return bytes >= std::min(kBytes, maxmemory == 0 ? kBytes : maxmemory / kPartsOfLimit);
 }
 
 // The stricter checks of an unsharded cluster end here, also for the pipelines that are in flight.
@@ -297,8 +294,11 @@ void Cluster::violate(std::string what) {
 }
 
 void Cluster::note_map(const node::Node& node) {
-  if (notebook_.sharding == Sharding::never && hosts_.shape().nodes > 3)
-    has_had_large_home_ = has_had_large_home_ || holds_enough_to_spread(node);
+  if (const engine::Database* const database = node.store().database()) {
+    const uint64_t bytes = database->memory_bytes();
+    most_bytes_of_a_node_ = std::max(most_bytes_of_a_node_, bytes);
+    has_had_large_home_ |= hosts_.shape().nodes > 3 && is_worth_spreading(bytes, node.store().memory.max());
+  }
   const protocol::TableMessage& map = node.table().message();
   if (map.version <= notebook_.newest_map) return;
   notebook_.newest_map = map.version;
@@ -314,7 +314,7 @@ void Cluster::note_map(const node::Node& node) {
   if (std::exchange(has_home_, placement.has_home()) != has_home_) ++switches_;
   if (notebook_.sharding != Sharding::never || placement.is_unsharded()) return;
   if (!has_had_large_home_ && (hosts_.the_operator() == nullptr || !hosts_.the_operator()->has_allowed_spreading()))
-    violate("few keys are spread, although the operator has neither switched nor let the cluster grow");
+    violate("the keys are spread although they are few, and the operator has neither switched nor added a node");
   note_first_spreading(notebook_);
 }
 

@@ -156,6 +156,7 @@ class Cluster {
   Micros everybody_knows_at_ = 0;        // when all processes knew the first table
   bool failed_with_two_copies_ = false;  // a chain had only two of its three copies [second-copy]
   uint64_t local_reads_ = 0;             // of the pairs that have exited
+  uint64_t most_bytes_of_a_node_ = 0;    // of keys, at any time so far
   bool has_had_large_home_ = false;
   bool has_home_ = plan_.unsharded;  // by the newest map that a node has applied
   uint64_t switches_ = 0;

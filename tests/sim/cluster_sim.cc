@@ -229,8 +229,11 @@ int main(int argc, char** argv) {
     plan.seed = options->first + i;
     plan.syncs = plan.syncs || plan.episode >= sim::kFirstEpisodeWithSyncs;
     plan.logs = plan.logs || plan.syncs || plan.seed % kLogsEvery == 0;
+    // The outages fill a cache. If its keys are at home, each check of that slot reads megabytes.
+    const bool has_large_slot = plan.scenario == sim::Scenario::zones && (plan.unsharded || plan.switches);
     chainring::testing::set_abort_line(concat("SEED=", plan.seed, "  run again: ./dev sim cluster --seed ", plan.seed,
-                                              " --verbose", options->course, "\n"));
+                                              " --verbose", options->course, "\n"),
+                                       (has_large_slot ? 5 : 1) * chainring::testing::kRunTakesMost);
     const double begun = cpu_millis();
     const sim::RunReport report = sim::Cluster(plan).run();
     if (!report.violation.empty()) {

@@ -10,13 +10,14 @@
 #include <array>
 #include <csignal>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/time.h"
 
 namespace chainring::testing {
 
-// Limit on a run's processor time. No run takes nearly as long, not even under a sanitizer.
+// The usual limit on a run's processor time.
 inline constexpr Micros kRunTakesMost = 60 * kMicrosPerSecond;
 
 inline std::string& abort_line() {
@@ -31,6 +32,8 @@ inline std::array<struct sigaction, NSIG>& former_actions() {
 }
 
 inline void say_abort_line(int signal) {
+  constexpr std::string_view kTooLong = "the run has taken too much processor time\n";
+  if (signal == SIGPROF) static_cast<void>(!write(STDOUT_FILENO, kTooLong.data(), kTooLong.size()));
   static_cast<void>(!write(STDOUT_FILENO, abort_line().data(), abort_line().size()));
   if (signal == SIGABRT || signal == SIGPROF) _exit(1);
   sigaction(signal, &former_actions()[static_cast<size_t>(signal)], nullptr);  // the fault recurs and ends the process

@@ -64,7 +64,7 @@ TEST_CASE("set_abort_line: a run that aborts, crashes or does not end is named")
   };
   for (const auto& way : ways) {
     const Ended ended = end_by(way);
-    CHECK(ended.said == kLine);
+    CHECK(ended.said.ends_with(kLine));
     CHECK(ended.status != 0);
   }
 }

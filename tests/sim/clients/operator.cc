@@ -76,6 +76,7 @@ std::vector<std::string> Operator::draw_request() {
     }
     if (plan_.switches && random_.percent(80)) {
       has_asked_for_one_slot_ = !has_asked_for_one_slot_;
+      if (has_asked_for_one_slot_) ++switches_to_home_;
       return {"RING", "RULES", has_asked_for_one_slot_ ? "ADD" : "REMOVE", std::string(protocol::kHomeRule), "MOVE"};
     }
     const size_t rule = random_.below(std::size(kMovingRules));

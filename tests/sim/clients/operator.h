@@ -60,9 +60,8 @@ class Operator final : public Process {
   // Half of its requests add or remove one of kMovingRules, also after leave_the_rules() and retire().
   void move_keys(bool moves) { moves_keys_ = moves; }
   // What it has asked for so far, whatever the replies were.
-  [[nodiscard]] bool has_allowed_spreading() const {
-    return has_allowed_spreading_;
-  }  // by a switch, or [growth-spreads]
+  [[nodiscard]] bool has_allowed_spreading() const { return has_allowed_spreading_; }  // [growth-spreads], or a switch
+  [[nodiscard]] uint64_t switches_to_home() const { return switches_to_home_; }
   [[nodiscard]] bool has_lowered_copies() const { return has_lowered_copies_; }  // or has removed a node
   [[nodiscard]] bool has_set_weights() const { return has_set_weights_; }
 
@@ -83,6 +82,7 @@ class Operator final : public Process {
   bool moves_keys_ = false;
   std::array<bool, 2> has_asked_for_rule_ = {};  // of kMovingRules
   bool has_asked_for_one_slot_ = plan_.begins_unsharded;
+  uint64_t switches_to_home_ = 0;
   int pattern_changes_left_ = 0;
   bool changes_pattern_ = false;  // the open request does
   bool has_pattern_ = false;      // as far as the replies have told

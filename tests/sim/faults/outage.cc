@@ -82,6 +82,7 @@ void Outage::run() {
   cluster_.fault_injector_.begin(FaultInjector::Mix::none);
   start_clients();
   fill_cache();
+  const uint64_t switches_before = hosts_.the_operator()->switches_to_home();
   const Micros usual = measure_writes();
   const int64_t keys_before = count_distinct(ask(0, {{"KEYS", "*"}}));
   if (keys_before == 0) cluster_.violate("the full cache shows no keys");
@@ -105,7 +106,9 @@ void Outage::run() {
     if (const Micros now = measure_writes(); now > 2 * usual)
       cluster_.violate(concat("the p99 of writes at healthy routers has risen from ", usual, " to ", now, " us"));
     const protocol::ReplyValue keys = ask(healthy_router(), {{"KEYS", "*"}});
-    if (const int64_t kept = count_distinct(keys); 100 * kept < kKeptKeysPercentLeast * keys_before)
+    // One chain has less memory than the ring, so a full cache evicts keys when the operator brings them home.
+    const bool has_same_room = hosts_.the_operator()->switches_to_home() == switches_before;
+    if (const int64_t kept = count_distinct(keys); has_same_room && 100 * kept < kKeptKeysPercentLeast * keys_before)
       cluster_.violate(concat("the cache had ", keys_before, " keys, and has ", kept, " ", keys.text));
   }
 

@@ -29,7 +29,7 @@ constexpr Micros kDiskPauseMost = node::AppendLog::kSyncPatience + kSecond;  // 
 // A backup of this age is shorter than the note before the last one [log-lengths].
 constexpr Micros kBackupAge = 2 * coordinator::LogBook::kLengthsEvery + 2 * kSecond;
 constexpr size_t kLogFilesMost = 2;  // the file of the last pass, and the one before it
-constexpr uint64_t kLogBytesMost = uint64_t{16} << 20;
+constexpr uint64_t kLogBytesWithoutData = uint64_t{16} << 20;
 
 // Ends the run. The cluster has the text of the violation.
 struct Violated {};
@@ -510,7 +510,8 @@ void PowerCuts::check_files() {
       if (file.writer != hosts_.node(node)->incarnation()) return false;
       bytes += disk.contents(file.text()).size();
     }
-    return files.size() <= kLogFilesMost && bytes <= kLogBytesMost;
+    // A pass begins when the files have twice the size of the data, and it writes the data once more.
+    return files.size() <= kLogFilesMost && bytes <= kLogBytesWithoutData + 3 * cluster_.most_bytes_of_a_node_;
   };
   wait(kStartedWithin, "a node keeps logs that nobody needs",
        [&] { return std::ranges::all_of(hosts_.nodes(), is_tidy); });
