@@ -25,6 +25,8 @@ if(CHAINRING_TUNE AND CMAKE_CXX_COMPILER_ID STREQUAL GNU AND NOT CHAINRING_SANIT
   set(no_false_overflows -Wno-array-bounds -Wno-stringop-overflow -Wno-stringop-overread)
   list(APPEND CHAINRING_OPTIONS_hottest --param=inline-unit-growth=120 ${no_false_overflows})
   if(CHAINRING_OPTIONS_warm)
+    # These passes take a thirtieth of the time, and do little for a processor that reorders instructions itself.
+    list(APPEND CHAINRING_OPTIONS_hot -fno-schedule-insns2 -fno-rerun-cse-after-loop)
     # These passes take a tenth of the time of a large unit. Without them, g++ sees the same overflows, and guesses
     # wrong about uninitialized values.
     list(APPEND CHAINRING_OPTIONS_warm -fno-inline-functions-called-once -fno-ipa-modref -fno-tree-pta

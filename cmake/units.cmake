@@ -21,9 +21,8 @@ chainring_unit(cold protocol/command/command_docs.cc protocol/command/command_ma
   protocol/wire/problems.cc protocol/wire/recovery_messages.cc protocol/wire/router_messages.cc
   protocol/wire/stop_messages.cc protocol/wire/questions.cc)
 chainring_unit(hottest engine)
-chainring_unit(hot engine/string engine/generic engine/hash engine/list engine/rdb engine/set)
+chainring_unit(hot engine/string engine/generic engine/hash engine/list engine/rdb engine/set engine/translation)
 chainring_unit(hot engine/script engine/snapshot engine/stream engine/zset engine/keyspace/snapshots.cc)
-chainring_unit(hot engine/translation)
 chainring_unit(warm ring)
 chainring_unit(cold io/logger.cc)
 chainring_unit(warm_role router/export router/exports.cc router/stream)
@@ -42,7 +41,11 @@ chainring_unit(warm_role node/backup node/disk node/limits node/moving node/coor
   node/transaction/whole_keyspace.cc node/usage/hit_curve.cc node/usage/key_census.cc
   node/usage/home_census.cc node/usage/striped_walk.cc)
 chainring_unit(warm_role coordinator coordinator/requests/grants.cc coordinator/requests/replies.cc)
-chainring_unit(cold coordinator/status coordinator/requests coordinator/make_coordinator.cc)
+chainring_unit(cold coordinator/status coordinator/requests coordinator/make_coordinator.cc
+  coordinator/group/founding.cc coordinator/group/group_change.cc coordinator/group/identity.cc
+  coordinator/group/name_claims.cc coordinator/group/strangers.cc coordinator/ring/node_count.cc
+  coordinator/ring/orderly_stop.cc coordinator/ring/plan_log.cc coordinator/ring/rules_check.cc
+  coordinator/ring/scaler.cc)
 chainring_unit(cold coordinator/report)
 if(CHAINRING_PROFILE)  # This build optimizes everything, so the two largest units would need too much memory.
   chainring_unit(hot node/transaction node/keys)
@@ -52,6 +55,7 @@ endif()
 chainring_unit(cold console)
 chainring_unit(cold server)
 chainring_unit(hot server/measured_process.cc)
+chainring_unit(hot server/allocator)
 chainring_unit(cold client)
 chainring_unit(cold supervisor)
 chainring_unit(warm transfer)

@@ -1,6 +1,10 @@
 chainring_test(engine_test LINK chainring_engine EXCEPT translation
   SLOW "PieceCutter: short pieces give*" "a long command gives way*" "a list equals a deque*"
-       "No command of the engine touches*" "*are applied or refused*" "Every command of the engine survives*")
+       "No command of the engine touches*" "*are applied or refused*" "Every command of the engine survives*"
+       "sample_keys: every key is about equally likely*" "copy_out: long elements go in short pieces*"
+       "Table: equals a map through growth*" "a command on a long element can be undone*"
+       "Every library function survives*" "Table: keys whose hashes begin alike*"
+       "protected keys: locks outlast the values*" "*members take less memory than redis-server*")
 
 # For other tests that run commands on a database.
 add_library(engine_session STATIC)

@@ -4,7 +4,8 @@ chainring_compile_together(fuzz_targets warm
 target_link_libraries(fuzz_targets PUBLIC engine_session fake_transport chainring_io chainring_router)
 
 chainring_test(fuzz_test LINK fuzz_targets SOURCES fuzz_test.cc
-  SLOW "fuzz_rdb_file:*" "fuzz_commands:*" "fuzz_restore:*" "fuzz_resp:*" "fuzz_batch:*" "fuzz_router:*")
+  SLOW "fuzz_rdb_file:*" "fuzz_commands:*" "fuzz_restore:*" "fuzz_resp:*" "fuzz_batch:*" "fuzz_router:*"
+       "fuzz_http:*" "fuzz_delivery:*")
 
 option(CHAINRING_FUZZ "build the fuzz targets for libFuzzer; needs clang and its sanitizers (tests/fuzz/README.md)" OFF)
 if(CHAINRING_FUZZ)

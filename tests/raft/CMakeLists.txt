@@ -20,6 +20,7 @@ chainring_compile_together(raft_core_group test SOURCES core_group.cc)
 target_link_libraries(raft_core_group PUBLIC chainring_raft)
 
 chainring_test(raft_test LINK raft_core_group raft_simulation sim_disk ${RAPIDCHECK}
+  SLOW "LogStore: equals its twin*"
   SOURCES core_test.cc paper_test.cc quorum_test.cc replica_snapshot_test.cc replica_sync_test.cc replica_test.cc
           send_before_sync_test.cc simulation_checker_test.cc slow_group_test.cc transcript.cc transcript_test.cc
           full_disk_test.cc rollback_test.cc storage/log_twin_test.cc storage/reserved_log_test.cc
