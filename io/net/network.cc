@@ -650,7 +650,9 @@ void Network::mark_peer_link(ConnId conn) {
   connection->mark_peer_link();
   connections_.note_link(conn);
   limits_.limit_buffers(*connection, now_);
-  if (connection->is_tcp) limit_unsent(connection->fd.number(), true, kKernelUnsentBytesMax);  // [short-send-queue]
+  if (!connection->is_tcp) return;
+  limit_unsent(connection->fd.number(), true, kKernelUnsentBytesMax);  // [short-send-queue]
+  retransmit_sooner(connection->fd.number());
 }
 
 // ---- TLS before the handshake

@@ -187,6 +187,13 @@ void keep_alive(int fd, int seconds) {
   set_option(fd, IPPROTO_TCP, TCP_KEEPCNT, kKeepAliveProbes);
 }
 
+void retransmit_sooner(int fd) {
+  constexpr int kLeastTimeout = 45;     // TCP_RTO_MIN_US
+  constexpr int kLeastMicros = 50'000;  // an earlier release or kernel delays its acknowledgements by 40 ms
+  set_option(fd, IPPROTO_TCP, kLeastTimeout, kLeastMicros);
+  set_option(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, 1);
+}
+
 size_t receive_buffer_size(int fd) { return static_cast<size_t>(std::max(socket_option(fd, SO_RCVBUF), 0)); }
 
 void fix_receive_buffer(int fd, size_t bytes) {
@@ -240,6 +247,7 @@ Result<Fd> begin_connect(const SocketAddress& address) {
   Fd fd(::socket(address.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!fd.is_open()) return connect_error(address, errno);
   tune(fd.number(), kLinkKeepAliveSeconds);
+  retransmit_sooner(fd.number());  // after the first round trip, the timeout would shrink only gradually
   if (::connect(fd.number(), &address.any, size_of(address)) != 0 && errno != EINPROGRESS) {
     return connect_error(address, errno);
   }

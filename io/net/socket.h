@@ -68,6 +68,12 @@ struct Accepted {
 // As in Redis: the first probe follows after so many seconds of silence, and three more at a third of that interval.
 void keep_alive(int fd, int seconds);
 
+// **[quick-retransmission]** TCP usually repeats a lost packet after 200 ms, and doubles that wait at each further
+// loss. That is longer than an election timeout. A link between two processes of the cluster repeats it after 50 ms,
+// and at first without doubling. Linux before 6.15 does only the latter. Clients may delay their acknowledgements for
+// longer, so this is not for their connections.
+void retransmit_sooner(int fd);
+
 // The sizes of the kernel's buffers, in bytes. If the system refuses a change, the buffer stays as it is.
 [[nodiscard]] size_t receive_buffer_size(int fd);
 // Sets the size for a TCP connection. The kernel does not tune it any more, until it is released.

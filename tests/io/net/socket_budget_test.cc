@@ -2,6 +2,7 @@
 #include "io/net/socket_budget.h"
 
 #include <linux/sockios.h>
+#include <netinet/tcp.h>
 #include <sys/ioctl.h>
 
 #include <filesystem>
@@ -178,6 +179,25 @@ TEST_CASE("Network: the kernel holds little unsent output, so a slow reader show
     REQUIRE(client.receive());
     CHECK(world.until([&, id = conn] { return world.net().backlog_sent(id) > before; }));
   }
+}
+
+TEST_CASE("Network: only a link repeats lost packets sooner than TCP usually does", "[quick-retransmission]") {
+  constexpr int kLeastTimeout = 45;  // TCP_RTO_MIN_US
+  World world;
+  const uint16_t port = world.listen();
+  auto [client, conn] = world.accept(port);
+  const std::vector<int> sockets = sockets_at(port);
+  const int fd = *std::ranges::find_if_not(sockets, is_listener);
+  const auto option = [fd](int name) {
+    int value = 0;  // it stays so if the kernel lacks the option
+    socklen_t size = sizeof value;
+    static_cast<void>(::getsockopt(fd, IPPROTO_TCP, name, &value, &size));
+    return value;
+  };
+  CHECK(option(TCP_THIN_LINEAR_TIMEOUTS) == 0);
+  world.net().mark_peer_link(conn);
+  CHECK(option(TCP_THIN_LINEAR_TIMEOUTS) == 1);
+  CHECK(option(kLeastTimeout) < 100'000);
 }
 
 }  // namespace chainring::io
