@@ -124,13 +124,18 @@ bool Leader::tick(Micros now) {
     peer.pace.excuse(stall);
   }
   // 6.2: a leader that cannot reach a majority must not hold its clients for ever.
-  if (now_ >= quorum_check_from_ && now_ >= quorum_of(&Progress::last_contact, now_) + options_.election_us)
-    return false;
+  const Micros unheard = majority_unheard_for();
+  if (unheard >= 2 * options_.election_us) return false;
+  is_silent_ = unheard >= options_.election_us;
   if (handing_over() && now_ >= transfer_.deadline) transfer_ = {};
   if (now_ < heartbeat_due_) return true;
   heartbeat_due_ = now_ + options_.heartbeat_us;
   heartbeat_now_ = true;
   return true;
+}
+
+Micros Leader::majority_unheard_for() const {
+  return now_ - std::max(first_answers_at_, quorum_of(&Progress::last_contact, now_));
 }
 
 const Progress* Leader::progress(ServerId peer) const {
@@ -143,6 +148,7 @@ void Leader::on_reply(const Message& m) {
   if (found == peers_.end()) return;
   Progress& peer = found->second;
   peer.last_contact = now_;
+  is_silent_ = is_silent_ && majority_unheard_for() >= options_.election_us;
   if (m.round < peer.first_round) return;  // it may tell of entries that the peer has forgotten since
   peer.went_back = m.went_back;
   if (std::exchange(peer.doubt, m.doubt) != m.doubt) {
@@ -236,6 +242,7 @@ void Leader::fail_reads() {
 
 // This runs at the end of a turn, so that all proposals and reads of a turn share messages.
 bool Leader::send_to_peers() {
+  if (is_silent_) return true;
   const bool heartbeat = std::exchange(heartbeat_now_, false);
   // A peer that answers a round sent after a chunk has received the chunk, or will never receive it.
   const bool new_round = needs_round() || (heartbeat && sending_snapshot());

@@ -1,6 +1,10 @@
 // All that only a leader has and does in its term: proposals, replication to each peer, the commit index, reads,
 // changes of the group, and the transfer of leadership.
 //
+// **[silent-leader]** A leader that has not heard a majority for one `election-ms` sends nothing, so that followers who
+// still hear it elect another. It steps down only after a second one, and goes on if answers come before that. On a
+// lossy link they are usually just late, and an election and new links there would take far longer.
+//
 // Thread-safety: none; belongs to one Core, which owns what the constructor gets by reference.
 #pragma once
 
@@ -107,7 +111,7 @@ class Leader {
 
   // The first answers may take as long as the votes did, so the quorum check begins that much later. After that,
   // answers arrive as often as heartbeats leave, however long the round trip is [patient-elections].
-  void expect_first_answers_after(Micros delay) { quorum_check_from_ = now_ + delay + options_.election_us; }
+  void expect_first_answers_after(Micros delay) { first_answers_at_ = now_ + delay; }
 
   // These four REQUIRE that first_index() is committed.
   [[nodiscard]] Result<Index> propose(std::string data);
@@ -123,8 +127,8 @@ class Leader {
   void fail_reads();
 
   [[nodiscard]] Index first_index() const { return first_index_; }  // of the no-op that opens the term
-  [[nodiscard]] Micros next_tick() const { return std::min(heartbeat_due_, commit_notice_due_); }
-  [[nodiscard]] bool has_work() const { return commit_notice_due_ <= now_ || needs_round(); }
+  [[nodiscard]] Micros next_tick() const { return std::min(heartbeat_due_, is_silent_ ? kNever : commit_notice_due_); }
+  [[nodiscard]] bool has_work() const { return !is_silent_ && (commit_notice_due_ <= now_ || needs_round()); }
   [[nodiscard]] int64_t quorum_note(int64_t own) const { return quorum_of(&Progress::note, own); }
   [[nodiscard]] const Progress* progress(ServerId peer) const;  // nullptr for a server that is no peer
   // Whether a snapshot is being sent to a peer that answers. A newer snapshot would make the transfer begin again.
@@ -163,6 +167,7 @@ class Leader {
   }
   [[nodiscard]] const Configuration& configuration() const { return log_.configuration(); }
   [[nodiscard]] bool answers(const Progress& peer) const { return now_ < peer.last_contact + options_.election_us; }
+  [[nodiscard]] Micros majority_unheard_for() const;
   [[nodiscard]] bool needs_round() const {
     return wants_round_ || (!pending_.empty() && pending_.back().round > round_);
   }
@@ -196,7 +201,8 @@ class Leader {
   std::deque<PendingRead> pending_;  // ascending by round
   uint64_t round_ = 0;               // the newest round that was begun
   Micros heartbeat_due_ = now_ + options_.heartbeat_us;
-  Micros quorum_check_from_ = 0;
+  Micros first_answers_at_ = 0;
+  bool is_silent_ = false;  // [silent-leader]
   bool heartbeat_now_ = false;
   bool wants_round_ = false;  // even if no read waits for one
   Micros commit_notice_due_ = kNever;

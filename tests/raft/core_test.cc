@@ -350,7 +350,34 @@ TEST_CASE("Core.tick: a leader that stalled reads what waits before it judges it
   // A leader that nobody answers steps down although each of its turns comes late.
   int turns = 0;
   while (group[1].role() == Role::leader && ++turns < 100) group.stall(1, 5 * kHeartbeatUs);
-  CHECK(turns <= kElectionUs / kHeartbeatUs);
+  CHECK(turns <= 2 * kElectionUs / kHeartbeatUs);
+}
+
+TEST_CASE("Core.tick: a leader without a majority sends nothing, and goes on if late answers come", "[silent-leader]") {
+  CoreGroup group(3);
+  group.elect(1);
+  const Term term = group[1].term();
+  group.elapse(1, kHeartbeatUs);
+  group.flush(1);
+  group.deliver(2);
+  const std::vector<Message> late = group.take(1);
+  group.elapse(1, kElectionUs);
+  static_cast<void>(group.take(2));
+
+  REQUIRE(group[1].propose("x").ok());
+  REQUIRE(group[1].read(77).ok());
+  group.elapse(1, kHeartbeatUs);
+  group.flush(1);
+  CHECK(group.take(2).empty());
+  CHECK_FALSE(group[1].has_work());
+
+  for (const Message& m : late) group[1].step(m);
+  group.flush(1);
+  group.deliver(2);
+  for (const Message& m : group.take(1)) group[1].step(m);
+  CHECK(group[1].term() == term);
+  CHECK(group[1].take_reads().confirmed == std::vector<uint64_t>{77});
+  CHECK(group[1].committed() == 3);
 }
 
 TEST_CASE("Core.tick: a follower that stalled reads what waits before it campaigns") {

@@ -490,11 +490,11 @@ TEST_CASE("Core.step: an election that the leader asked for is not ignored", "[p
   CHECK(group[2].vote() == 3);
 }
 
-// 6.2: a leader steps down when an election timeout passes without a round of heartbeats to a majority.
+// 6.2: a leader steps down when the longest election timeout passes without a round of heartbeats to a majority.
 TEST_CASE("Core.tick: a leader without a majority steps down", "[paper]") {
   CoreGroup group(5);
   group.elect(1);
-  for (int i = 0; i < 9; ++i) {
+  for (int i = 0; i < 19; ++i) {
     group.elapse(1, kHeartbeatUs);
     group.flush(1);
     group.settle([](const Message& m) { return m.from == 1 || m.from == 2; });
