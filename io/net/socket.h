@@ -71,7 +71,7 @@ void keep_alive(int fd, int seconds);
 // **[quick-retransmission]** TCP usually repeats a lost packet after 200 ms, and doubles that wait at each further
 // loss. That is longer than an election timeout. A link between two processes of the cluster repeats it after 50 ms,
 // and at first without doubling. Linux before 6.15 does only the latter. Clients may delay their acknowledgements for
-// longer, so this is not for their connections.
+// longer, so an accepted connection gets this only when it turns out to be a link. begin_connect() always sets it.
 void retransmit_sooner(int fd);
 
 // The sizes of the kernel's buffers, in bytes. If the system refuses a change, the buffer stays as it is.

@@ -63,7 +63,7 @@ void MapFile::work() {
   if (stuck.ok()) return;
   log_.warning(concat("the cluster map could not be read or written: ", stuck.message()));
   fiber_.cancel();
-  has_given_up_ = true;
+  has_timed_out_ = true;
 }
 
 void MapFile::close(Micros deadline) {

@@ -51,7 +51,7 @@ class MapFile {
   // Whether a move of keys is being prepared, and the file does not show that yet [move-on-disk].
   [[nodiscard]] bool lacks_move() const;
   // Whether add_to() reports the files of the directory, or the disk has stalled for too long.
-  [[nodiscard]] bool has_read() const { return !found_.is_unread || has_given_up_; }
+  [[nodiscard]] bool has_read() const { return !found_.is_unread || has_timed_out_; }
   void add_to(protocol::DiskReport& report) const;
   [[nodiscard]] std::vector<protocol::ClusterFiles> other_clusters() const;
   [[nodiscard]] const protocol::FormerUsers& former_users() const { return former_users_; }
@@ -85,7 +85,7 @@ class MapFile {
   DiskFiber fiber_;
   protocol::FormerUsers former_users_;
   Status misfit_;
-  bool has_given_up_ = false;
+  bool has_timed_out_ = false;
   bool is_refused_ = false;
   bool is_final_ = false;
   bool has_keys_ = false;

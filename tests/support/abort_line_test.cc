@@ -52,19 +52,20 @@ int use_stack(int depth) {
 }  // namespace
 
 TEST_CASE("set_abort_line: a run that aborts, crashes or does not end is named") {
-  const std::function<void()> ways[] = {
-      [] { std::abort(); },
-      [] { __builtin_trap(); },
-      [] { static_cast<void>(use_stack(1'000'000)); },
-      [] {
-        testing::set_abort_line(std::string(kLine), 10 * kMicrosPerMilli);
-        for (volatile bool goes_on = true; goes_on;) {
-        }
-      },
+  const auto spin = [] {
+    testing::set_abort_line(std::string(kLine), 10 * kMicrosPerMilli);
+    for (volatile bool goes_on = true; goes_on;) {
+    }
   };
-  for (const auto& way : ways) {
+  const std::pair<std::function<void()>, std::string> ways[] = {
+      {[] { std::abort(); }, ""},
+      {[] { __builtin_trap(); }, ""},
+      {[] { static_cast<void>(use_stack(1'000'000)); }, ""},
+      {spin, "the run has taken too much processor time\n"},
+  };
+  for (const auto& [way, reason] : ways) {
     const Ended ended = end_by(way);
-    CHECK(ended.said.ends_with(kLine));
+    CHECK(ended.said == reason + std::string(kLine));
     CHECK(ended.status != 0);
   }
 }

@@ -188,16 +188,20 @@ TEST_CASE("Network: only a link repeats lost packets sooner than TCP usually doe
   auto [client, conn] = world.accept(port);
   const std::vector<int> sockets = sockets_at(port);
   const int fd = *std::ranges::find_if_not(sockets, is_listener);
-  const auto option = [fd](int name) {
+  const auto option = [](int socket, int name) {
     int value = 0;  // it stays so if the kernel lacks the option
     socklen_t size = sizeof value;
-    static_cast<void>(::getsockopt(fd, IPPROTO_TCP, name, &value, &size));
+    static_cast<void>(::getsockopt(socket, IPPROTO_TCP, name, &value, &size));
     return value;
   };
-  CHECK(option(TCP_THIN_LINEAR_TIMEOUTS) == 0);
+  CHECK(option(fd, TCP_THIN_LINEAR_TIMEOUTS) == 0);
   world.net().mark_peer_link(conn);
-  CHECK(option(TCP_THIN_LINEAR_TIMEOUTS) == 1);
-  CHECK(option(kLeastTimeout) < 100'000);
+  const Result<Fd> dialled = begin_connect(*numeric_address({"127.0.0.1", port}));
+  REQUIRE(dialled.ok());
+  for (const int end : {fd, dialled->number()}) {
+    CHECK(option(end, TCP_THIN_LINEAR_TIMEOUTS) == 1);
+    CHECK(option(end, kLeastTimeout) < 100'000);
+  }
 }
 
 }  // namespace chainring::io

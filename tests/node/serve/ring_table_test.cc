@@ -37,7 +37,7 @@ TEST_CASE("Node: RING TABLE does not deny a map before the directory is read", "
     scene.turn();
     CHECK(scene.say(client, "RING TABLE").starts_with("$"));
   }
-  SECTION("the node gives up waiting for the disk") {
+  SECTION("the wait for the disk times out") {
     scene.advance(61 * kMicrosPerSecond);
     CHECK(scene.say(client, "RING TABLE").starts_with("-LOADING"));
   }

@@ -13,6 +13,7 @@ namespace chainring::sim {
 namespace {
 
 constexpr size_t kOutageZones = 3;  // each has a coordinator and a router
+constexpr int64_t kOutageCopies = 3;
 constexpr uint16_t kOutageClientPorts = 8100;
 constexpr uint64_t kOutageNodeBytes = 4 << 20;
 constexpr Millis kZoneRepairAfter = 4000;
@@ -108,7 +109,8 @@ void Outage::run() {
     const protocol::ReplyValue keys = ask(healthy_router(), {{"KEYS", "*"}});
     // One chain has less memory than the ring, so a full cache evicts keys when the operator brings them home.
     const bool has_same_room = hosts_.the_operator()->switches_to_home() == switches_before;
-    if (const int64_t kept = count_distinct(keys); has_same_room && 100 * kept < kKeptKeysPercentLeast * keys_before)
+    const int64_t fitting = has_same_room ? keys_before : keys_before * kOutageCopies / std::ssize(hosts_.nodes());
+    if (const int64_t kept = count_distinct(keys); 100 * kept < kKeptKeysPercentLeast * fitting)
       cluster_.violate(concat("the cache had ", keys_before, " keys, and has ", kept, " ", keys.text));
   }
 
