@@ -195,8 +195,11 @@ void Router::fill_agenda() {
                      clients_.availability().next_tick()});
   };
   agenda_.add(kLinks, {"links", all, tend_links, links_due});
-  agenda_.add(kDispatcher, {"dispatcher", itself, [this] { dispatcher_.tick(now_.mono); },
-                            [this] { return dispatcher_.next_tick(); }});
+  const auto dispatch = [this] {
+    dispatcher_.tick(now_.mono);
+    if (requests_.has_operations()) agenda_.wake_all();  // it may have handed a request back
+  };
+  agenda_.add(kDispatcher, {"dispatcher", itself, dispatch, [this] { return dispatcher_.next_tick(); }});
   const auto tend_replies = [this] {
     abandoned_reads_.tick(now_.mono);
     spare_rooms_.tick(now_.mono);

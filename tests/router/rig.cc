@@ -76,6 +76,13 @@ void Rig::advance(Millis duration) {
   }
 }
 
+void Rig::wake() {
+  const Micros later = std::max(router->next_wake(), now_.mono);
+  now_.wall += later / kMicrosPerMilli - now_.mono / kMicrosPerMilli;
+  now_.mono = later;
+  turn();
+}
+
 // ---- clients
 
 ConnId Rig::connect() {

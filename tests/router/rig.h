@@ -75,6 +75,7 @@ class Rig {
   // ---- time
   void turn();                    // lets the router handle all events, until it asks for no more turns
   void advance(Millis duration);  // turn by turn, as the router asks to be woken
+  void wake();  // Moves the clock to the time that the router has asked for, and gives it no later turn.
   [[nodiscard]] Micros now() const { return now_.mono; }
 
   // ---- clients

@@ -185,13 +185,13 @@ struct Divided : Joining {
       ByteWriter{body}.varint(call.member == 1 ? quiet_at_one : quiet_at_other);
       rig.answer(call.member, call, body);
     }
-    rig.advance(1);
+    rig.wake();
   }
 };
 
 TEST_CASE_METHOD(Divided, "Quiet snapshot: the answers count only if all keys were quiet", "[quiet-snapshot]") {
   say("MGET a b");
-  answer_both(5000, 1200);  // more than the time in flight, but by less than an eighth
+  answer_both(5000, 1100);  // more than the time in flight, but by less than an eighth
   CHECK(rig.read(client).empty());
   SECTION("the second try succeeds") {
     answer_both(2400, 5000);
