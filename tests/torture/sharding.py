@@ -26,9 +26,13 @@ def has_rule(cluster, rule):
 
 
 def change(cluster, verb, rule):
+    """Returns the answer. It asks again while the leader counts the kinds of keys, because nothing has begun then."""
+    def outcome():
+        with cluster.role("router")[0].client(MOVE_SECONDS) as client:
+            answer = client.pipeline([("RING", "RULES", verb, rule, "MOVE")])[0]
+        return "are being counted" not in str(answer) and [answer]
     wait_until_settled(cluster)
-    with cluster.role("router")[0].client(MOVE_SECONDS) as client:
-        return client.pipeline([("RING", "RULES", verb, rule, "MOVE")])[0]
+    return wait_for(f"an answer to RING RULES {verb}", outcome, MOVE_SECONDS, every=0.1)[0]
 
 
 def prepare(cluster, options):
