@@ -189,7 +189,8 @@ struct Divided : Joining {
   }
 };
 
-TEST_CASE_METHOD(Divided, "Quiet snapshot: the answers count only if all keys were quiet", "[quiet-snapshot]") {
+TEST_CASE_METHOD(Divided, "Quiet snapshot: the answers count only if all keys were quiet",
+                 "[quiet-snapshot][always-woken]") {
   say("MGET a b");
   answer_both(5000, 1100);  // more than the time in flight, but by less than an eighth
   CHECK(rig.read(client).empty());
