@@ -138,7 +138,7 @@ foreach(SCENE cut:3 cut-in-barrier:3 cut-in-barrier:5 cut-in-pass:3 cut-in-pass:
   chainring_test_needs("${NAME}" TARGETS cluster_sim CLOCKLESS)
 endforeach()
 # Each other course in which nodes restart, with logs. The first seed and the number of seeds follow the colons.
-foreach(COURSE faults:1:6 failure:1:5 restart:1:2 users:1:7 rolling:1:1 upgrade:2:1 sick:1:3 zones:8:2)
+foreach(COURSE faults:1:6 failure:1:5 restart:1:4 users:1:7 rolling:1:1 upgrade:2:1 sick:1:3 zones:8:2)
   string(REGEX REPLACE ":.*" "" NAME ${COURSE})
   string(PREPEND NAME "cluster simulation with restarts from disk: ")
   string(REGEX REPLACE "(.*):(.*):(.*)" "--\\1;--first;\\2;--seeds;\\3" OPTIONS ${COURSE})
