@@ -63,11 +63,30 @@ def _read_to_mark(connection):
     return b"".join(parts)[:-len(last)]
 
 
-class Server:
-    """One address, with a connection for each protocol version."""
+def _cut_behind_scripts(requests):
+    """The requests as pipelines. Each script ends one, and so does the EXEC of a transaction with a script."""
+    pipelines, is_queued, has_script = [[]], False, False
+    for request in requests:
+        pipelines[-1].append(request)
+        name = request[0].lower()
+        is_queued = name == b"multi" or (is_queued and name not in (b"exec", b"discard"))
+        has_script |= name.startswith((b"eval", b"fcall"))
+        if has_script and not is_queued:
+            pipelines.append([])
+            has_script = False
+    return pipelines
 
-    def __init__(self, address):
+
+class Server:
+    """One address, with a connection for each protocol version.
+
+    The sequences' scripts use keys that they do not declare. A pipeline has no order for those if they are in other
+    slots (docs/limits.md), so a client of such a cluster `waits_for_scripts`.
+    """
+
+    def __init__(self, address, waits_for_scripts=False):
         self.address, self.connections = address, {}
+        self.waits_for_scripts, self.unsent = waits_for_scripts, []
 
     def _connection(self, version):
         if version not in self.connections:
@@ -88,16 +107,24 @@ class Server:
             return None
 
     def begin(self, version, requests):
-        """Sends them all. A server that answers much meanwhile waits in its own buffers."""
+        """Sends the first pipeline. A server that answers much meanwhile waits in its own buffers."""
+        first, *self.unsent = _cut_behind_scripts(requests) if self.waits_for_scripts else [requests]
         try:
-            self._connection(version).sendall(b"".join(map(Client.encode, [*requests, [b"ECHO", MARK]])))
+            self._send(version, first)
         except OSError:
             pass  # end() says it
+
+    def _send(self, version, requests):
+        self._connection(version).sendall(b"".join(map(Client.encode, [*requests, [b"ECHO", MARK]])))
 
     def end(self, version):
         """(all replies as bytes, what went wrong). After a failure the connection is begun anew."""
         try:
-            return _read_to_mark(self._connection(version)), None
+            data = _read_to_mark(self._connection(version))
+            for requests in self.unsent:
+                self._send(version, requests)
+                data += _read_to_mark(self._connection(version))
+            return data, None
         except OSError as error:
             self.connections.pop(version).close()
             return b"", str(error)
@@ -466,7 +493,8 @@ def main():
             with Cluster("--lease-ms", 2000, *options) as cluster:
                 if arguments.spread:
                     spread_some_keys(cluster)
-                servers = {"router": Server(("127.0.0.1", cluster.port))}
+                are_apart = arguments.spread or arguments.slots == "several"
+                servers = {"router": Server(("127.0.0.1", cluster.port), waits_for_scripts=are_apart)}
                 # For keys without a common tag, a node may answer CROSSSLOT, as in Redis Cluster.
                 if arguments.slots == "one" and not has_home:
                     servers = {"node": Server(find_head(cluster)), **servers}
