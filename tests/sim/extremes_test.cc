@@ -1,6 +1,6 @@
 // Sends every command of the command table, with extreme arguments, to every role of a simulated cluster. No process
-// may crash, and every reply must be well-formed. The gate runs this under the sanitizers. It is a program of its own,
-// so that the gate need not build the other tests of the simulator with them.
+// may crash, and every reply must be well-formed. The long tier runs this under the sanitizers. It is a program of its
+// own, so that the other tests of the simulator need not be built with them.
 //
 // --rng-seed N tries other requests, and -c GROUP runs one group of commands. With abort_on_error=1 in ASAN_OPTIONS and
 // UBSAN_OPTIONS, a sanitizer's report is followed by the request that caused it.
