@@ -186,6 +186,7 @@ foreach(RUN "unsharded --seeds 8" "unsharded --router-inside --first 9 --seeds 6
     "zones --router-inside --seed 821149851"  # a node and the router inside it have counted as two accusers
     "users --unsharded --router-inside --seed 821149857"  # a client connects while a replaced node's router drains
     "follower --seed 821149900"  # a key expires while its head is paused, and another node has no lease yet
+    "calm --seed 821149985"  # two clients send FLUSHALL at once
     "follower --failure --seeds 2" "follower --switches --unsharded --seeds 2")
   separate_arguments(OPTIONS UNIX_COMMAND "--${RUN}")
   add_test(NAME "cluster simulation: ${RUN}" COMMAND cluster_sim ${OPTIONS})

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "base/text.h"
 #include "coordinator/coordinator.h"
@@ -208,6 +209,16 @@ Micros flush_transaction_most(const Notebook& notebook, Micros time) {
   constexpr int64_t kThird = kSlotCount / 3;
   return kFlushTransactionMost * std::max(kThird, std::prev(notebook.busiest_head_from.upper_bound(time))->second) /
          kThird;
+}
+
+// Each FLUSHALL holds all slots, so those of several clients run one after the other. The count includes `flush`.
+int64_t flushes_in_line(const Notebook& notebook, const Operation& flush) {
+  std::set<size_t> clients = {flush.client};
+  for (const Operation& other : notebook.operations) {
+    const bool overlaps = other.called < flush.returned && flush.called < other.returned && other.returned != kNever;
+    if (other.kind == Operation::Kind::flush && overlaps) clients.insert(other.client);
+  }
+  return std::ssize(clients);
 }
 
 Micros last_placement_before(const Notebook& notebook, Micros time) {
@@ -661,7 +672,7 @@ void Cluster::judge_waits(RunReport& report) {
     const bool meets_flush_transaction = std::ranges::any_of(notebook_.operations, holds_all_slots);
     Micros allowed = most + (may_meet_a_move ? kFetchWaitMost : 0);
     if (meets_flush_transaction) {
-      allowed += flush_transaction_most(notebook_, ended);
+      allowed += flush_transaction_most(notebook_, ended) * (is_flush ? flushes_in_line(notebook_, operation) : 1);
     } else if (is_flush || std::ranges::any_of(notebook_.all_slots_calls, is_ahead)) {
       allowed += kAllSlotsMost;
     }
