@@ -50,7 +50,7 @@ std::optional<MemberNews> MemberWatch::take(const HostState& state, bool serves,
   if (!answers) return std::nullopt;
   survey_at_ =
       now + (serves && now >= awaits_recovery_until_ ? kServingMemberSurveyInterval : kTroubledMemberSurveyInterval);
-  MemberNews news = follow_cluster(state.list, *state.identity, *answers);
+  MemberNews news = follow_cluster(state.list, *state.identity, *answers, state.holds_coordinator_back);
   if (news.identity.generation > state.identity->generation) awaits_recovery_until_ = 0;
   if (now < awaits_recovery_until_) return std::nullopt;
   return news;

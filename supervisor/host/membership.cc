@@ -66,8 +66,11 @@ std::vector<Address> coordinator_places(const HostList& list, const HostIdentity
   return places;
 }
 
-MemberNews follow_cluster(const HostList& list, HostIdentity identity, std::span<const SurveyedCoordinator> answers) {
+MemberNews follow_cluster(const HostList& list, HostIdentity identity, std::span<const SurveyedCoordinator> answers,
+                          bool is_held_back) {
   const SurveyedCoordinator* const newest = newest_answer(answers, identity);
+  // Any generation is news to a host that has just joined. The leader may have admitted its coordinator by now.
+  const bool may_be_new = identity.cluster.empty() && !is_held_back;
   const bool is_same_cluster =
       newest != nullptr && (identity.cluster.empty() || newest->cluster_id == identity.cluster);
   const bool is_later = is_same_cluster && newest->generation() > identity.generation;
@@ -90,7 +93,8 @@ MemberNews follow_cluster(const HostList& list, HostIdentity identity, std::span
     return one.own_name == identity.coordinator && list.find(one.endpoint.host) == list.own;
   });
   const bool is_listed = lists_coordinator(identity.coordinators, identity.coordinator);
-  if (own == answers.end()) return {std::move(identity), is_later && !is_listed, false, std::move(rival)};
+  if (own == answers.end())
+    return {std::move(identity), is_later && !is_listed && !may_be_new, false, std::move(rival)};
   const bool is_outside = own->state == client::ReplicaState::waiting || own->state == client::ReplicaState::removed;
   const bool is_complete = coordinators_in(identity.coordinators).size() >= kHostCoordinators;
   const bool has_other_group = !own->group_id.empty() && !newest->group_id.empty() && own->group_id != newest->group_id;

@@ -38,8 +38,9 @@ struct MemberNews {
   std::string rival = {};
 };
 
-// `answers` come from coordinator_places(). Those of another cluster change nothing.
+// `answers` come from coordinator_places(). Those of another cluster change nothing. `is_held_back` says that the host
+// has kept its coordinator from starting.
 [[nodiscard]] MemberNews follow_cluster(const HostList& list, HostIdentity identity,
-                                        std::span<const client::SurveyedCoordinator> answers);
+                                        std::span<const client::SurveyedCoordinator> answers, bool is_held_back);
 
 }  // namespace chainring::supervisor

@@ -130,6 +130,7 @@ class Survivors(ListedHosts):
         self.start(4, 5, listed=(1, 4, 5))
         self.apply_list("--yes")
         self.settle(named("n", 1, 4, 5), named("c", 1, 4, 5))
+        self.assertEqual(list(self.directory.glob("[45]/*/*.replaced")), [])
         self.lose(1)
         self.check_keys(4)
 

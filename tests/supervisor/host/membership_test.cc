@@ -15,7 +15,7 @@ constexpr char kOldGroup[] = "c-a=a:7301,c-b=b:7301,c-c=c:7301";
 // Host b of the cluster "ours", whose first group has the id "old".
 MemberNews news_at_b(const std::vector<SurveyedCoordinator>& answers,
                      const std::vector<std::string>& hosts = {"b", "a", "c"}) {
-  return follow_cluster({hosts, hosts}, {"b", "c-b", kOldGroup, {}, "b", "ours", 1, "old"}, answers);
+  return follow_cluster({hosts, hosts}, {"b", "c-b", kOldGroup, {}, "b", "ours", 1, "old"}, answers, false);
 }
 
 SurveyedCoordinator old_coordinator(const std::string& host, bool has_leader = false) {
@@ -54,6 +54,15 @@ TEST_CASE("follow_cluster: a coordinator of the new group keeps its directory", 
   CHECK_FALSE(news_at_b({joining, recovered_coordinator()}).is_coordinator_obsolete);
 }
 
+TEST_CASE("follow_cluster: a host that has just joined keeps a coordinator that is starting", "[old-hosts-yield]") {
+  const std::vector<std::string> hosts = {"b", "a", "c"};
+  const std::vector answers{recovered_coordinator()};
+  const bool is_held_back = GENERATE(false, true);
+  const MemberNews news = follow_cluster({hosts, hosts}, {"b", "c-b", "c-a=a:7301"}, answers, is_held_back);
+  CHECK(news.is_coordinator_obsolete == is_held_back);
+  CHECK(news.identity.generation == 2);
+}
+
 TEST_CASE("follow_cluster: neither of two recoveries replaces the other", "[rivals-stay-apart]") {
   const HostIdentity own = news_at_b({recovered_coordinator()}).identity;
   SurveyedCoordinator rival = recovered_coordinator("c-c=c:7301");
@@ -62,7 +71,7 @@ TEST_CASE("follow_cluster: neither of two recoveries replaces the other", "[riva
   rival.table_version += 100;
   const std::vector<std::string> hosts = {"b", "a", "c"};
   for (const auto& answers : {std::vector{rival}, std::vector{rival, recovered_coordinator()}}) {
-    const MemberNews news = follow_cluster({hosts, hosts}, own, answers);
+    const MemberNews news = follow_cluster({hosts, hosts}, own, answers, false);
     CHECK(news.identity == own);
     CHECK_FALSE(news.is_coordinator_obsolete);
     CHECK(news.rival == "c");
