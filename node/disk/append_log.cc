@@ -439,7 +439,8 @@ uint64_t AppendLog::unsynced_copies_max() const {
 
 bool AppendLog::has_room_for_copies() const { return writer_->unsynced_bytes() < unsynced_copies_max(); }
 
-// What is owed for records is copied even when the disk is the limit, so that a pass ends under any load.
+// What is owed for records is copied even when the disk is the limit, so that a pass ends under any load. That debt
+// waits while the log brakes, because it would double a large record [log-brakes].
 void AppendLog::copy_some() {
   const Micros now = view_.now.mono;
   const bool is_awaited = is_learning_ && copier_->lacks_slots();  // [logged-before-joining]
@@ -447,8 +448,8 @@ void AppendLog::copy_some() {
   const bool goes_ahead = has_room_for_copies() && (!serves_slots_ || pace_.may_copy(now));
   const size_t in_service = is_awaited ? kCopiedBytesOfLearner : kCopiedBytesInService;
   const size_t own_bytes = serves_slots_ ? in_service : kCopiedBytesAtStart;
-  const size_t allowed =
-      std::max<uint64_t>(goes_ahead ? own_bytes : 0, std::min<uint64_t>(owed_bytes_, kCopiedBytesAtStart));
+  const size_t due_bytes = brakes_ ? 0 : std::min<uint64_t>(owed_bytes_, kCopiedBytesAtStart);
+  const size_t allowed = std::max(goes_ahead ? own_bytes : 0, due_bytes);
   const bool lacked_slots = copier_->lacks_slots();
   const size_t copied = allowed == 0 ? 0 : copier_->copy(allowed, marks_);
   // One step can copy much more than it may. Without this allowance, every new attempt would fail at that step.

@@ -272,6 +272,24 @@ TEST_CASE("AppendLog: it brakes within the turn in which too much is written", "
   CHECK(rig.log.brakes());
 }
 
+TEST_CASE("AppendLog: a pass does not add its copies to a large record that waits for the disk", "[log-brakes]") {
+  testing::SimDisk disk;
+  LogRig rig(disk);
+  rig.log.set_waiting_bytes_max(1'000'000);
+  rig.serve();
+  for (int i = 0; i < 300; ++i, rig.turn()) rig.write({"SET", LogRig::key(0, i), std::string(10'000, 'x')});
+  rig.set(Setting::auto_aof_rewrite_min_size, "0");
+  rig.run_until([&] { return rig.log.figures().is_in_pass; });
+  rig.disk_works = false;
+  rig.write({"SET", LogRig::key(1), std::string(3'000'000, 'x')});
+  rig.pass(kSecond / 2);
+  CHECK(rig.log.brakes());
+  rig.disk_works = true;
+  rig.run_until([&] { return !rig.log.figures().is_in_pass; });
+  CHECK(rig.log.figures().times_behind == 0);
+  CHECK(digests_after_power_cut(disk) == rig.digests());
+}
+
 TEST_CASE("AppendLog: after a failed sync it writes nothing more until that is noted", "[log-behind]") {
   testing::SimDisk disk;
   LogRig rig(disk);
