@@ -64,23 +64,19 @@ def _read_to_mark(connection):
 
 
 def _cut_behind_scripts(requests):
-    """The requests as pipelines. Each script ends one, and so does the EXEC of a transaction with a script."""
-    pipelines, is_queued, has_script = [[]], False, False
+    """The requests as pipelines. Each script that uses an undeclared key ends one."""
+    pipelines = [[]]
     for request in requests:
         pipelines[-1].append(request)
-        name = request[0].lower()
-        is_queued = name == b"multi" or (is_queued and name not in (b"exec", b"discard"))
-        has_script |= name.startswith((b"eval", b"fcall"))
-        if has_script and not is_queued:
+        if sequences.uses_undeclared_key(request):
             pipelines.append([])
-            has_script = False
     return pipelines
 
 
 class Server:
     """One address, with a connection for each protocol version.
 
-    The sequences' scripts use keys that they do not declare. A pipeline has no order for those if they are in other
+    Some scripts use keys that they do not declare. A pipeline has no order for those if they are in other
     slots (docs/limits.md), so a client of such a cluster `waits_for_scripts`.
     """
 

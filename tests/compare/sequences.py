@@ -49,6 +49,16 @@ def name_of(request):
     return name
 
 
+def uses_undeclared_key(request):
+    """Whether a wrapper's command names another key than the declared one, or a pattern of keys, or works on all keys.
+    The other scripts use only the keys that they declare."""
+    if len(request) <= 4 or request[1] not in scripts.WRAPPERS:
+        return False
+    declared = request[3]
+    tag = declared[:len(b"{t}")]
+    return name_of(request) in KEYSPACE_WIDE or any(tag in word and word != declared for word in request[5:])
+
+
 def _beginnings():
     """{family: [request]}"""
     found = {}
