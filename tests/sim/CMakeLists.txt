@@ -17,6 +17,7 @@ chainring_compile_together(cluster_world warm_role SOURCES
   clients/node_client.cc clients/operator.cc clients/queue_client.cc clients/recovery_operator.cc
   clients/expiry_client.cc clients/router_client.cc clients/spanning_client.cc clients/waiting_client.cc
   clients/scripting_client.cc clients/sibling_client.cc cluster.cc hosts.cc invariants.cc lock_invariants.cc
+  wait_judge.cc
   faults/fault_injector.cc faults/last_words.cc faults/parent.cc faults/recovery_duties.cc faults/restarts.cc
   faults/cut_off.cc faults/excuses.cc
   faults/outage.cc faults/restores.cc faults/rollouts.cc faults/sickness.cc faults/upgrades.cc
@@ -187,6 +188,8 @@ foreach(RUN "unsharded --seeds 8" "unsharded --router-inside --first 9 --seeds 6
     "users --unsharded --router-inside --seed 821149857"  # a client connects while a replaced node's router drains
     "follower --seed 821149900"  # a key expires while its head is paused, and another node has no lease yet
     "calm --seed 821149985"  # two clients send FLUSHALL at once
+    "always --seed 821149923"  # a pass has added its copies to a large record, and overrun the last log
+    "power --always --router-inside --seed 821149855"  # a crash wipes the disk of a node that was left behind
     "follower --failure --seeds 2" "follower --switches --unsharded --seeds 2")
   separate_arguments(OPTIONS UNIX_COMMAND "--${RUN}")
   add_test(NAME "cluster simulation: ${RUN}" COMMAND cluster_sim ${OPTIONS})

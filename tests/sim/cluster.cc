@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 #include "base/text.h"
 #include "coordinator/coordinator.h"
@@ -21,6 +20,7 @@
 #include "tests/sim/misplaced_key.h"
 #include "tests/sim/power/power_cuts.h"
 #include "tests/sim/users/revocations.h"
+#include "tests/sim/wait_judge.h"
 
 namespace chainring::sim {
 namespace {
@@ -38,18 +38,6 @@ constexpr Micros kWaitsWithin = 35 * kMicrosPerMilli;
 constexpr Micros kGoesOnFor = kMicrosPerSecond;
 // Locks expire by the leader's clock, and the next request notices it.
 constexpr Micros kLocksFreeWithin = kLockTtl + kLockTtl / 1'000 * kDriftPpmMost / 1'000 + 50 * kMicrosPerMilli;
-// While the ring changes, a moving slot waits for its barrier. A failure is noticed when a lease has run out.
-constexpr Micros kCalmWaitMost = 80 * kMicrosPerMilli;
-// FLUSHALL writes to all slots. A node takes so many writes from one link in several turns, and others between them.
-// KEYS, SCAN and DBSIZE follow moving slots from node to node, and hold the requests that are pipelined behind them.
-constexpr Micros kAllSlotsMost = 60 * kMicrosPerMilli;
-// As a transaction, FLUSHALL passes over all slots three times: it claims them, records its intents and applies them.
-// Each of the two further passes may take as long as a split FLUSHALL. The router then asks the heads, as for DBSIZE.
-constexpr Micros kFlushPassMost = kCalmWaitMost + kAllSlotsMost;
-constexpr Micros kFlushTransactionMost = 2 * kAllSlotsMost + 2 * kFlushPassMost;
-// A request for a key that moves is routed again, and waits for a transaction over two slots, which may both move.
-constexpr Micros kFetchWaitMost = 2 * kCalmWaitMost;
-constexpr Micros kFailureWaitMost = 600 * kMicrosPerMilli;
 constexpr Micros kLookEvery = 10 * kMicrosPerMilli;
 constexpr Micros kCachesJudgedEvery = 50 * kMicrosPerMilli;
 constexpr size_t kJudgeStatesMax = 2'000'000;
@@ -181,12 +169,6 @@ void note_first_spreading(Notebook& notebook) {
   }
 }
 
-bool keys_moved_between(const Notebook& notebook, Micros from, Micros until) {
-  const auto era_at = [&](Micros time) { return std::prev(notebook.era_from.upper_bound(time))->second; };
-  const uint64_t era = era_at(std::max<Micros>(from, 0));
-  return era % 2 == 1 || era != era_at(until);
-}
-
 int64_t slots_of_busiest_head(const std::vector<protocol::TableRange>& ranges) {
   std::map<MemberId, int64_t> slots;
   int64_t most = 0;
@@ -201,29 +183,6 @@ bool may_have_busy_head(const Operator* the_operator, const Excuses& excuses, Mi
   const bool is_asked_for =
       the_operator != nullptr && (the_operator->has_set_weights() || the_operator->has_lowered_copies());
   return is_asked_for || excuses.nodes_hit(0, now) > 0;
-}
-
-// A head has about 200 slots' records uncommitted at a time (node::PartRecorder), so the head with the most slots sets
-// the time. kFlushTransactionMost is for a third of the slots. The map only narrows the excuse of may_have_busy_head().
-Micros flush_transaction_most(const Notebook& notebook, Micros time) {
-  constexpr int64_t kThird = kSlotCount / 3;
-  return kFlushTransactionMost * std::max(kThird, std::prev(notebook.busiest_head_from.upper_bound(time))->second) /
-         kThird;
-}
-
-// Each FLUSHALL holds all slots, so those of several clients run one after the other. The count includes `flush`.
-int64_t flushes_in_line(const Notebook& notebook, const Operation& flush) {
-  std::set<size_t> clients = {flush.client};
-  for (const Operation& other : notebook.operations) {
-    const bool overlaps = other.called < flush.returned && flush.called < other.returned && other.returned != kNever;
-    if (other.kind == Operation::Kind::flush && overlaps) clients.insert(other.client);
-  }
-  return std::ssize(clients);
-}
-
-Micros last_placement_before(const Notebook& notebook, Micros time) {
-  const auto later = std::ranges::lower_bound(notebook.placed_anew_at, time);
-  return later == notebook.placed_anew_at.begin() ? 0 : *std::prev(later);
 }
 
 }  // namespace
@@ -636,52 +595,13 @@ void Cluster::judge_waits(RunReport& report) {
   const Micros most = plan_.scenario == Scenario::calm
                           ? kCalmWaitMost
                           : kFailureWaitMost + (failed_with_two_copies_ ? coordinator::kDoubtFor : 0);
-  struct LargeCall {
-    Micros called = 0, began = 0, ended = 0;
-  };
-  std::map<size_t, LargeCall> last_large_call;  // by client
-  for (const Operation& operation : notebook_.operations) {
-    const bool at_a_router = operation.client <= hosts_.clients().size();
-    if (!at_a_router || operation.called < everybody_knows_at_) continue;
-    if (notebook_.at_failing_router.contains({operation.client, operation.called})) continue;
-    const bool is_judged = operation.called >= notebook_.no_errors_from;
-    if (operation.returned == kNever && !is_judged) continue;
-    const auto forgotten = notebook_.forgotten_at.find(operation.place);
-    const Micros ended =
-        forgotten != notebook_.forgotten_at.end() ? forgotten->second : std::min(operation.returned, world_time_);
-    // What a client sends behind its FLUSHALL, or behind a call that may write megabytes, waits for that call. A
-    // FLUSHALL has one operation per key.
-    LargeCall& large = last_large_call[operation.client];
-    const bool is_flush = operation.kind == Operation::Kind::flush;
-    const Micros began =
-        is_flush && operation.called == large.called ? large.began : std::max(operation.called, large.ended);
-    if (is_flush || is_long_container_group(operation.key)) large = {operation.called, began, ended};
-    const Micros waited = ended - std::min(began, ended);
-    report.longest_wait = std::max(report.longest_wait, waited);
-    const auto is_ahead = [&](const Notebook::AllSlotsCall& call) {
-      return call.client == operation.client && call.called <= operation.called && operation.called < call.answered;
-    };
-    const bool may_meet_a_move = notebook_.keys_move && operation.called < notebook_.at_rest_from;
-    // Every client waits for a FLUSHALL that is one transaction, as each is during a move [move-waits-for-visits].
-    // Its router may learn that the move has ended later than the first node does. Its last pass follows its reply.
-    const auto holds_all_slots = [&](const Operation& other) {
-      return other.kind == Operation::Kind::flush && other.called < ended && began - kFlushPassMost < other.returned &&
-             (!hosts_.shape().splits_flushes || keys_moved_between(notebook_, other.called - most, other.returned));
-    };
-    if (!is_judged || waited <= most) continue;
-    const bool meets_flush_transaction = std::ranges::any_of(notebook_.operations, holds_all_slots);
-    Micros allowed = most + (may_meet_a_move ? kFetchWaitMost : 0);
-    if (meets_flush_transaction) {
-      allowed += flush_transaction_most(notebook_, ended) * (is_flush ? flushes_in_line(notebook_, operation) : 1);
-    } else if (is_flush || std::ranges::any_of(notebook_.all_slots_calls, is_ahead)) {
-      allowed += kAllSlotsMost;
-    }
-    if (waited <= allowed) continue;
-    // That transaction begins again whenever the chain of any slot or a placement rule changes.
-    if (meets_flush_transaction && ended - last_placement_before(notebook_, ended) <= allowed) continue;
-    violate(concat("a client of a router waited for ", waited, " microseconds; ", allowed,
-                   " are allowed: ", is_flush ? "FLUSHALL" : operation.key, " from ", operation.called));
-  }
+  const WaitVerdict verdict = judge_waits_at_routers(notebook_, {.most = most,
+                                                                 .from = everybody_knows_at_,
+                                                                 .until = world_time_,
+                                                                 .last_client = hosts_.clients().size(),
+                                                                 .splits_flushes = hosts_.shape().splits_flushes});
+  report.longest_wait = verdict.longest;
+  if (!verdict.violation.empty()) violate(verdict.violation);
 }
 
 // A router may give up a request before its timeout only when two members lapsed while they had the request

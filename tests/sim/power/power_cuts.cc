@@ -353,8 +353,10 @@ void PowerCuts::left_behind() {
   const HostId node = any_member();
   world_.kill(node);
   run_for(2 * kSecond + up_to(5 * kSecond));
-  crash_all();
-  stand_still(lose_disks_but(node));
+  if (log_files_on(hosts_.disk_of(node)).empty()) fail("a member of a chain has left no log");
+  crash_all();  // It may wipe any disk that no chain needs.
+  const bool has_older = !log_files_on(hosts_.disk_of(node)).empty();
+  stand_still(lose_disks_but(node), has_older);
 }
 
 // [log-behind]
