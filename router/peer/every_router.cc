@@ -132,7 +132,6 @@ void EveryRouter::start(Micros now) {
 
 void EveryRouter::ask(Micros now) {
   call_ = others_.ask(std::vector<std::string_view>(args_.begin(), args_.end()), *this);
-  if (call_ == 0) return finish();
   asked_at_ = now;
   give_up_at_ = std::min(deadline_, now + kInfoWaitMax);
 }
@@ -150,8 +149,12 @@ void EveryRouter::replied(std::string_view reply) {
   if (replies_.size() >= expected_) finish();
 }
 
+void EveryRouter::try_again(Micros now) {
+  if (call_ == 0 && services_.links.reaches_a_node()) ask(now);
+}
+
 void EveryRouter::time_passed(Micros now) {
-  const bool node_is_silent = expected_ == SIZE_MAX;
+  const bool node_is_silent = call_ != 0 && expected_ == SIZE_MAX;
   if (!node_is_silent || std::exchange(asked_again_, true)) return finish();
   others_.forget(call_);
   replies_.resize(1);

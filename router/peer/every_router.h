@@ -1,6 +1,7 @@
 // A command about the clients of the whole cluster: CLIENT LIST, KILL and UNBLOCK, SLOWLOG and ACL LOG. Every
 // router executes it for its own clients. The answer of one that says nothing for kInfoWaitMax is left out: it may be
-// gone, and its clients with it. On slow links, the measured round trips are added to that time.
+// gone, and its clients with it. On slow links, the measured round trips are added to that time. A router that has
+// just started waits as long for its first link to a node.
 //
 // Thread-safety: none.
 #pragma once
@@ -21,6 +22,7 @@ class EveryRouter final : public OtherRouters::Caller {
   void replied(std::string_view reply) override;
 
  private:
+  void try_again(Micros now) override;
   void time_passed(Micros now) override;
   [[nodiscard]] Micros next_attempt() const override { return give_up_at_; }
   [[nodiscard]] bool is_settled_here(std::span<const std::string_view> args) const;
@@ -33,7 +35,7 @@ class EveryRouter final : public OtherRouters::Caller {
   std::vector<std::string> replies_;  // this router's first
   size_t expected_ = SIZE_MAX;        // replies, once it is known how many
   bool asked_again_ = false;
-  uint64_t call_ = 0;
+  uint64_t call_ = 0;  // 0: no node is linked
   Micros asked_at_ = 0;
   Micros give_up_at_ = kNever;
 };

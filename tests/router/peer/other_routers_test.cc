@@ -112,6 +112,25 @@ TEST_CASE("Router: a command about clients is answered when all routers have, or
   }
 }
 
+TEST_CASE("Router: a command about clients waits a moment for the first link to a node") {
+  Rig rig;
+  const ConnId client = rig.connect();
+  rig.request(client, {"CLIENT", "KILL", "TYPE", "pubsub"});
+  CHECK(rig.read(client).empty());
+  SECTION("the link opens") {
+    rig.publish(rig.table({1}));
+    const std::vector<Rig::Said> calls = rig.said(1);
+    REQUIRE(calls.size() == 1);
+    rig.say(1, {.kind = Kind::passed, .call = calls[0].message.call, .routers = 1});
+    rig.say(1, {.kind = Kind::answer, .from = kOtherRouter, .call = calls[0].message.call}, ":2\r\n");
+    CHECK(rig.read(client) == ":2\r\n");
+  }
+  SECTION("no link opens") {
+    rig.advance(300);
+    CHECK(rig.read(client) == ":0\r\n");
+  }
+}
+
 TEST_CASE("Router: a client that is here is not looked for elsewhere, nor is anybody asked about a wrong command") {
   Routers rig;
   const ConnId victim = rig.connect();
