@@ -403,6 +403,7 @@ void Node::on_peer_frame(const peer::PeerIdentity& peer, MemberId from, ConnId v
     router_requests_.scheduler().note_change();
     return;
   }
+  if (frame.type == FrameType::listeners) revocations_.add(via);
   if (ChannelBroker::handles(frame.type)) return channels_.on_frame(peer.incarnation, via, frame);
   if (frame.type == protocol::FrameType::crashed && coordinator_.on_crash_report(frame.payload))
     accepted_links_.tell_crash(frame.payload);
@@ -523,7 +524,7 @@ void Node::apply_users(const protocol::Frame& frame) {
   view_.kept_users = sessions_.users().list();
   view_.users = protocol::UsersNote::of(view_.kept_users);
   direct_clients_.leader_requests().follow_users();
-  if (sessions_.users().list().revoked_at != revoked_at) accepted_links_.tell_users(sessions_.users().users());
+  if (sessions_.users().list().revoked_at != revoked_at) revocations_.tell(sessions_.users().users());
 }
 
 void Node::apply_table(const protocol::TableMessage& message) {
@@ -719,6 +720,7 @@ void Node::continue_transactions() {
     transactions_.link_closed(link);
     channels_.link_closed(link);
     backups_.link_closed(link);
+    revocations_.link_closed(link);
   }
   for (const ConnId link : member_links_.take_silent()) transactions_.link_closed(link);
   transactions_.use_leader_link(leader_link());

@@ -156,7 +156,9 @@ class Node final : public NodeProcess, private PeerFrameHandler {
       view_, view_.lease, store_, backups_, member_links_, transport_, {view_.table, random_, channels_, sessions_}};
   RequestScheduler requests_{view_, store_, transactions_.leader(), channels_, sessions_};
   RouterRequests router_requests_{view_, store_, requests_, member_links_, reply_frames_, sessions_, info_, transport_};
-  AcceptedLinks accepted_links_{view_, store_, member_links_, router_requests_, reply_frames_, *this, transport_, log_};
+  RevocationRelay revocations_{transport_};
+  AcceptedLinks accepted_links_{view_, store_,     member_links_, router_requests_, reply_frames_, revocations_,
+                                *this, transport_, log_};
   MovedKeysCheck moved_keys_check_;
   KeyMover key_mover_{view_, store_, transactions_.leader()};
   TraceKeeper traces_{view_, store_, transactions_.messenger(), key_mover_};

@@ -56,7 +56,7 @@ void AcceptedLinks::on_handshake(ConnId conn, std::span<const std::string> said)
   store_.chains().acknowledgements().repeat_reports_to(view_.member_of(peer.who.incarnation));
   if (state_ != protocol::NodeState() && peer.is_router())
     protocol::send_frame(transport_, conn, FrameType::node_state, state_);
-  if (peer.is_router()) send_users(conn);
+  if (peer.is_router()) revocations_.add(conn);
   on_peer_event({NetEvent::Kind::input, conn}, peer);
 }
 
@@ -339,9 +339,6 @@ void AcceptedLinks::on_frame(ConnId conn, Peer& peer, const protocol::Frame& fra
       return requests_.on_stop_waiting(conn, frame.payload);
     case FrameType::between_routers:
       return pass_on(conn, peer, frame);
-    case FrameType::listeners:
-      if (!std::exchange(peer.listens, true) && !peer.is_router()) send_users(conn);
-      [[fallthrough]];
     default:
       return handler_.on_peer_frame(peer.who, from, conn, frame);
   }
@@ -381,18 +378,6 @@ void AcceptedLinks::tell_state(const protocol::NodeState& state) {
   for (const auto& [conn, peer] : peers_) {
     if (peer.is_router()) protocol::send_frame(transport_, conn, FrameType::node_state, state_);
   }
-}
-
-void AcceptedLinks::tell_users(std::shared_ptr<const protocol::Users> users) {
-  users_ = std::move(users);
-  for (const auto& [conn, peer] : peers_) {
-    if (peer.is_router() || peer.listens) send_users(conn);
-  }
-}
-
-// The frame is not sent in pieces, which later frames could pass.
-void AcceptedLinks::send_users(ConnId conn) {
-  if (users_ != nullptr) protocol::send_frame(transport_, conn, FrameType::users, users_->list());
 }
 
 void AcceptedLinks::check_silence(ConnId conn, Peer& peer) {

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "node/member/member_links.h"
+#include "node/serve/revocation_relay.h"
 #include "node/serve/router_requests.h"
 #include "peer/peer.h"
 #include "peer/relay.h"
@@ -29,12 +30,14 @@ class AcceptedLinks {
   static constexpr size_t kReadAheadBytesMax = size_t{1} << 20;
 
   AcceptedLinks(const NodeView& view, Store& store, MemberLinks& members, RouterRequests& requests,
-                ReplyFrames& reply_frames, PeerFrameHandler& handler, Transport& transport, Log& log)
+                ReplyFrames& reply_frames, RevocationRelay& revocations, PeerFrameHandler& handler,
+                Transport& transport, Log& log)
       : view_(view),
         store_(store),
         members_(members),
         requests_(requests),
         reply_frames_(reply_frames),
+        revocations_(revocations),
         handler_(handler),
         transport_(transport),
         log_(log) {
@@ -61,9 +64,6 @@ class AcceptedLinks {
 
   // Tells routers when this has changed.
   void tell_state(const protocol::NodeState& state);
-  // A right has been revoked. Sends the list to routers and to nodes that listen to channels, now and on their later
-  // links, ahead of all further replies and messages [requests-state-revision].
-  void tell_users(std::shared_ptr<const protocol::Users> users);
   // Passes a crash report on to all routers, because they have no links with each other [report-before-retry].
   void tell_crash(std::string_view report);
   // Tells routers that this node is alive while it does not read their pings, and whether its chains are moving.
@@ -86,7 +86,6 @@ class AcceptedLinks {
     RouterRequests::Sender& sender;
     session::TurnShare share;
     peer::PieceReceiver pieces;
-    bool listens = false;         // it has told this node its listeners
     bool waits_for_turn = false;  // its share of the turn is used up
     size_t batch_taken = 0;       // bytes of the requests in the first frame of its input that are submitted already
     bool is_blocked = false;      // its next request waits for room [work-needs-room]
@@ -119,7 +118,6 @@ class AcceptedLinks {
   [[nodiscard]] bool has_room(ConnId conn, const Peer& peer, size_t unsent) const;
   [[nodiscard]] bool is_stale(const Peer& peer) const;
   void note_read(Peer& peer, size_t taken, size_t left);
-  void send_users(ConnId conn);
   void drop(ConnId conn);
 
   const NodeView& view_;
@@ -127,17 +125,17 @@ class AcceptedLinks {
   MemberLinks& members_;
   RouterRequests& requests_;
   ReplyFrames& reply_frames_;
+  RevocationRelay& revocations_;
   PeerFrameHandler& handler_;
   Transport& transport_;
   Log& log_;
   std::unordered_map<ConnId, Peer> peers_;
-  std::vector<ConnId> waiting_;                   // they go on in the next turn
-  protocol::NodeState state_;                     // as told to routers
-  std::shared_ptr<const protocol::Users> users_;  // as of the last revocation; nullptr before the first
-  bool has_blocked_ = false;                      // any peer may be blocked
-  Micros recheck_at_ = kNever;                    // of blocked peers
-  bool has_acknowledgement_ = false;              // since the last confirm_alive()
-  Micros busy_at_ = kNever;                       // when all routers are told next that long commands queue up here
+  std::vector<ConnId> waiting_;       // they go on in the next turn
+  protocol::NodeState state_;         // as told to routers
+  bool has_blocked_ = false;          // any peer may be blocked
+  Micros recheck_at_ = kNever;        // of blocked peers
+  bool has_acknowledgement_ = false;  // since the last confirm_alive()
+  Micros busy_at_ = kNever;           // when all routers are told next that long commands queue up here
   peer::LoggedRefusals logged_refusals_;
   peer::Relays relays_{transport_};
 };

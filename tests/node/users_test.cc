@@ -100,7 +100,9 @@ TEST_CASE("Node: a direct client's request that waits for its slot is judged aga
 TEST_CASE("Node: another node that listens to channels gets the list ahead of later messages",
           "[requests-state-revision]") {
   SceneWithUsers scene;
-  const ConnId other = scene.predecessor();
+  const bool is_dialled_here = GENERATE(false, true);
+  if (is_dialled_here) scene.table(2, {kSelf, kOther});
+  const ConnId other = is_dialled_here ? scene.successor() : scene.predecessor();
   scene.tell(2, "~* +@all", 2);
   CHECK(scene.heard(other).empty());
   scene.send(other, protocol::FrameType::listeners, protocol::Listeners{});

@@ -190,6 +190,8 @@ foreach(RUN "unsharded --seeds 8" "unsharded --router-inside --first 9 --seeds 6
     "calm --seed 821149985"  # two clients send FLUSHALL at once
     "always --seed 821149923"  # a pass has added its copies to a large record, and overrun the last log
     "power --always --router-inside --seed 821149855"  # a crash wipes the disk of a node that was left behind
+    "calm --unsharded --router-inside --seed 821149890"  # a client sends REDIRECT before its router has any link
+    "users --unsharded --router-inside --seed 821149863"  # a node listens on the link that the head has dialled
     "follower --failure --seeds 2" "follower --switches --unsharded --seeds 2")
   separate_arguments(OPTIONS UNIX_COMMAND "--${RUN}")
   add_test(NAME "cluster simulation: ${RUN}" COMMAND cluster_sim ${OPTIONS})
