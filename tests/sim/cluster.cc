@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "coordinator/coordinator.h"
 #include "node/node.h"
-#include "tests/sim/clients/container_calls.h"
 #include "tests/sim/clients/expiry_client.h"
 #include "tests/sim/clients/waiting_client.h"
 #include "tests/sim/faults/cut_off.h"
