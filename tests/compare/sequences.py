@@ -39,9 +39,14 @@ WAIT = {"blpop", "brpop", "blmove", "brpoplpush", "blmpop", "bzpopmin", "bzpopma
 CONTAINERS = {"object", "xinfo", "xgroup", "script", "function", "command", "memory", "client", "config"}
 
 
+def _is_wrapped(request):
+    """Whether the request is a script that runs the command in request[4:]."""
+    return len(request) > 4 and request[1] in scripts.WRAPPERS
+
+
 def name_of(request):
     """The command that a request runs, as in COMMAND DOCS, also when a script runs it."""
-    if len(request) > 4 and request[1] in scripts.WRAPPERS:
+    if _is_wrapped(request):
         request = request[4:]
     name = request[0].decode(errors="replace").lower()
     if name in CONTAINERS and len(request) > 1:
@@ -52,7 +57,7 @@ def name_of(request):
 def uses_undeclared_key(request):
     """Whether a wrapper's command names another key than the declared one, or a pattern of keys, or works on all keys.
     The other scripts use only the keys that they declare."""
-    if len(request) <= 4 or request[1] not in scripts.WRAPPERS:
+    if not _is_wrapped(request):
         return False
     declared = request[3]
     tag = declared[:len(b"{t}")]
